@@ -10,6 +10,7 @@ from kcli.client.model import Partition, Reassignment, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, ReplicaKey
 from kcli.command_line import dry_runs
 from kcli.commands.reassign_partitions import plan_throttles
+from kcli.commands.reassign_partitions.changed_leaders import changed_leader_notes
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.plan_throttles import Clearing
 from kcli.commands.reassign_partitions.request import CancelRequest, parse_timeout_ms
@@ -18,7 +19,7 @@ from kcli.presentation import Presentation
 from kcli.reassignments import fencing, queries, render
 from kcli.reassignments.rules.partition_status import log_dir_statuses, partitions_of
 from kcli.reassignments.runs import render_runs
-from kcli.reassignments.runs.journal import record_cancellation
+from kcli.reassignments.runs.journal import recent_entries, record_cancellation
 from kcli.reassignments.runs.log_dir_moves import LogDirMoves, cancel_log_dir_moves
 from kcli.reassignments.runs.output import report_or_raise
 from kcli.report import Report
@@ -35,6 +36,7 @@ class Outcome(NamedTuple):
     log_dir_moves: Mapping[ReplicaKey, str] | None = None
     clearing: Clearing | None = None
     failure: Failure | None = None
+    notes: Sequence[str] = ()
 
 
 def cancel(admin: Admin, request: CancelRequest, presentation: Presentation) -> Report:
@@ -64,12 +66,16 @@ def _cancel(admin: Admin, plan: ReassignmentPlan, request: CancelRequest, timeou
     """Take the steps of Kafka's tool until one fails. The reassignments come first, so that no broker delays them."""
     moves, checked = _checked_cancellations(admin, plan, request)
     outcome = _cancel_reassignments(admin, checked)
-    if outcome.rejected:
-        return outcome
     try:
         if outcome.cancelled:
             cluster = admin.describe_cluster(controllers=request.controllers)
-            record_cancellation(cluster.id, {target.topic_partition for target in plan.targets})
+            partitions = {*outcome.cancelled}
+            cancelled = [move for move in moves if move.topic_partition in partitions]
+            outcome = outcome._replace(notes=[*changed_leader_notes(cancelled, plan, recent_entries(cluster.id))])
+            if not outcome.rejected:
+                record_cancellation(cluster.id, {target.topic_partition for target in plan.targets})
+        if outcome.rejected:
+            return outcome
         relocating = _read_log_dir_moves(admin, plan)
         ended = cancel_log_dir_moves(admin, relocating, timeout_ms) if relocating else LogDirMoves()
         if ended.failure:
@@ -133,9 +139,9 @@ def _report(outcome: Outcome, request: CancelRequest, presentation: Presentation
         "clearedThrottles": outcome.clearing and outcome.clearing.cleared.data,
     }
     report = Report(text, data, failed=bool(outcome.rejected))
-    return report_or_raise(
-        plan_throttles.add_to_report(report, outcome.clearing, presentation), outcome.failure, presentation
-    )
+    report = plan_throttles.add_to_report(report, outcome.clearing, presentation)
+    advice = "\n".join(filter(None, (report.advice, *outcome.notes)))
+    return report_or_raise(report._replace(advice=advice), outcome.failure, presentation)
 
 
 def _kafka_text(outcome: Outcome, request: CancelRequest) -> str:
