@@ -193,7 +193,7 @@ class _Removal(NamedTuple):
 def _check_removal(cluster: LocalCluster, directories: Sequence[NodeDirectory], *, force: bool) -> _Removal:
     ids = {directory.node for directory in directories}
     nodes = [read_node(directory) for directory in cluster.directories()]
-    node_configs.check_removable(nodes, ids)
+    node_configs.check_removable(nodes, ids, dir_option(cluster))
     others = local.running_nodes([directory for directory in cluster.directories() if directory.node not in ids])
     topics = describe_topics(others)
     label = f"Node {min(ids)}" if len(ids) == 1 else f"Nodes {', '.join(map(str, sorted(ids)))}"

@@ -23,7 +23,7 @@ def parse_sides(words: Sequence[str], nodes: Collection[int]) -> tuple[tuple[int
                 raise Failure(f"'{word}' is not a node id.", ADVICE)
             if int(word) not in nodes:
                 known = ", ".join(map(str, sorted(nodes)))
-                raise Failure(f"The cluster has no node {int(word)}: it has {known}.", "See: kcli cluster status")
+                raise Failure(f"The cluster has no node {int(word)}: it has {known}.", ADVICE)
         if ids:
             sides.append(tuple(dict.fromkeys(map(int, ids))))
     if len(sides) < 2:

@@ -357,31 +357,33 @@ def registry_urls(nodes: Sequence[Node]) -> dict[int, str]:
     }
 
 
-def check_counts(nodes: Sequence[Node], brokers: int | None, controllers: int | None) -> None:
+def check_counts(nodes: Sequence[Node], brokers: int | None, controllers: int | None, dir_option: str = "") -> None:
     """Raise Failure if the requested counts would remove brokers or change the number of controllers."""
     current_brokers = sum(BROKER in node.roles for node in nodes)
     if brokers is not None and brokers < current_brokers:
         raise Failure(
             f"--brokers {brokers}: the existing cluster has {current_brokers}.",
-            "To remove a broker: kcli cluster remove NODE",
+            f"To remove a broker: kcli cluster remove NODE{dir_option}",
         )
     current_controllers = sum(CONTROLLER in node.roles for node in nodes)
     if controllers is not None and controllers != current_controllers:
         raise Failure(
             f"--controllers {controllers}: the existing cluster has {current_controllers}.",
-            "Remove it first (kcli cluster down; kcli cluster wipe), or create another one with --dir.",
+            f"Create another one with --dir, or remove it first: {_removal(dir_option)}",
         )
 
 
-def check_removable(nodes: Sequence[Node], ids: Collection[int]) -> None:
+def _removal(dir_option: str) -> str:
+    return f"kcli cluster down{dir_option}; kcli cluster wipe{dir_option}"
+
+
+def check_removable(nodes: Sequence[Node], ids: Collection[int], dir_option: str = "") -> None:
     """Check that the cluster can do without these nodes. Raises Failure."""
     for node in nodes:
         if node.id in ids and CONTROLLER in node.roles:
             raise Failure(
                 f"Node {node.id} is a controller, and the controllers of a local cluster cannot be removed.",
-                f"To stop it temporarily: kcli cluster stop {node.id}",
+                f"To stop it temporarily: kcli cluster stop {node.id}{dir_option}",
             )
     if not any(BROKER in node.roles for node in nodes if node.id not in ids):
-        raise Failure(
-            "A cluster needs at least one broker.", "To remove the whole cluster: kcli cluster down; kcli cluster wipe"
-        )
+        raise Failure("A cluster needs at least one broker.", f"To remove the whole cluster: {_removal(dir_option)}")

@@ -20,6 +20,7 @@ from kcli.cluster.servers import StartingServer
 from kcli.errors import Failure
 from kcli.polling import Polling
 from kcli.system import locks
+from kcli.text import shell_commands
 from kcli_protocol.properties import format_properties
 from kcli_server.model.cluster_directory import BLOCKED_ADDRESSES, COMMANDS
 
@@ -175,9 +176,10 @@ class NodeDirectory:
         """Wait for the process to end after `request_stop`, and remove its record. Raises Failure: it does not end."""
         process = self._process()
         if process is not None and not processes.wait_for_exit(process, STOP_TIMEOUT_S, tick):
+            kill = shell_commands.line(("cluster", "kill", str(self.node), "--dir", os.path.dirname(self.path)))
             raise Failure(
                 f"Node {self.node} (process {process.pid}) did not stop within {STOP_TIMEOUT_S:.0f} s.",
-                f"See kcli cluster logs {self.node}, or force it with kcli cluster kill {self.node}.",
+                f"See {self.log}, or force it: {kill}",
             )
         if os.path.exists(self._process_record):
             os.remove(self._process_record)

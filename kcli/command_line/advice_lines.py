@@ -59,9 +59,9 @@ def filled_hint(
 
 def _repeated_options(words: Sequence[str], cluster_options: Sequence[str], *, is_dry_run: bool) -> list[str]:
     options = [*cluster_options]
-    if options[:1] == ["--bootstrap-controller"] and not _takes_option(words, options[0]):
+    if options[:1] == ["--bootstrap-controller"] and not takes_option(words, options[0]):
         options[:2] = UNKNOWN_CLUSTER
-    if is_dry_run and {"--dry-run", "--execute"}.isdisjoint(words) and _takes_option(words, "--dry-run"):
+    if is_dry_run and {"--dry-run", "--execute"}.isdisjoint(words) and takes_option(words, "--dry-run"):
         options.insert(0, "--dry-run")
     return options
 
@@ -69,13 +69,13 @@ def _repeated_options(words: Sequence[str], cluster_options: Sequence[str], *, i
 def _limiting_options(words: Sequence[str], scope: Sequence[tuple[str, str]]) -> list[str]:
     """Return the options that keep a command within `scope`; --help if it would change more than that."""
     open_scope = [(name, value) for name, value in scope if SCOPE_WORDS.get(name, set()).isdisjoint(words)]
-    accepted = [(name, value) for name, value in open_scope if _takes_option(words, name)]
-    if accepted != open_scope and "--dry-run" not in words and _takes_option(words, "--dry-run"):
+    accepted = [(name, value) for name, value in open_scope if takes_option(words, name)]
+    if accepted != open_scope and "--dry-run" not in words and takes_option(words, "--dry-run"):
         return ["--help"]
     return [word for option in accepted for word in option]
 
 
-def _takes_option(words: Sequence[str], option: str) -> bool:
+def takes_option(words: Sequence[str], option: str) -> bool:
     """Whether the command, subcommand or action that a line begins with has an option."""
     name = words[0]
     verb = "".join(words[1:2])

@@ -27,6 +27,8 @@ SHORT_OPTIONS = {
     "--max": ("--max-messages",),
     "--brokers": ("--broker-list",),
 }
+# A short option and its value in one word, as in kcat: -p0 -o-5 -K:
+ATTACHED_VALUE = r"(-[A-Za-z])([^A-Za-z=].*)"
 # This flag stands for `--output json`.
 JSON = "--json"
 # Listing options that Kafka's tools lack. Like a short form, each lets a piped command omit its action.

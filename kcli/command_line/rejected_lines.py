@@ -10,7 +10,6 @@ from itertools import takewhile
 
 from kcli.client.connection import target
 from kcli.command_line import conventions, old_names
-from kcli.command_line.short_forms import ATTACHED_VALUE
 from kcli.text import spelling
 
 _SELECTORS = ("--bootstrap-server", "--bootstrap-controller", "--context")
@@ -60,7 +59,7 @@ def _options(words: Sequence[str]) -> Iterator[tuple[str, str]]:
             continue
         spelled, equals, value = word.partition("=")
         following = [*words[index + 1 :]]
-        if ATTACHED_VALUE.fullmatch(word) or (word.startswith("-b") and ":" in spelled):
+        if re.fullmatch(conventions.ATTACHED_VALUE, word) or (word.startswith("-b") and ":" in spelled):
             spelled = word[:2]
             value = word[2:]
         elif not equals and following and not re.match("--|-[A-Za-z]$", following[0]):
@@ -81,4 +80,5 @@ def _may_select_cluster(name: str) -> bool:
     if name in _CLUSTER_OPTIONS or name.startswith(_SECOND_CLUSTER):
         return False
     # --add-config and --config resemble --command-config too.
-    return spelling.nearest(name, ["--command-config"] if name.startswith("--com") else _SELECTORS) is not None
+    candidates = ["--command-config"] if name.startswith("--com") else ["--bootstrap-server", "--context"]
+    return spelling.nearest(name, candidates) is not None

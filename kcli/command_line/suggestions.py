@@ -29,7 +29,7 @@ def cluster_options(*, private: bool = False) -> tuple[str, ...]:
 
 
 def _shown_options(options: Sequence[str]) -> tuple[str, ...]:
-    if any(map(_is_temporary, options)) and os.environ.get(SHOWN_OPTIONS):
+    if any(map(is_temporary, options)) and os.environ.get(SHOWN_OPTIONS):
         import shlex
 
         return tuple(shlex.split(os.environ[SHOWN_OPTIONS]))
@@ -42,9 +42,9 @@ def printable_options(options: Sequence[str]) -> tuple[str, ...]:
     The first option selects the cluster. If it is such a file, it gets a placeholder.
     """
     pairs = [*zip(options[::2], options[1::2], strict=True)]
-    if pairs and _is_temporary(options[1]):
+    if pairs and is_temporary(options[1]):
         pairs[0] = (options[0], "FILE")
-    return tuple(word for name, value in pairs if not _is_temporary(value) for word in (name, _without_secret(value)))
+    return tuple(word for name, value in pairs if not is_temporary(value) for word in (name, _without_secret(value)))
 
 
 def address_options(connection: Connection, *, controllers: bool = False) -> tuple[str, ...]:
@@ -140,7 +140,7 @@ def use_cluster(address: str, config: str | None) -> None:
     store_cluster_options(("--bootstrap-server", address, *config_option), is_typed=True)
 
 
-def _is_temporary(value: str) -> bool:
+def is_temporary(value: str) -> bool:
     """Return whether a path is standard input or a process substitution, <(...), which only one command can read."""
     return value.startswith(("/dev/fd/", "/proc/self/", "/dev/stdin"))
 

@@ -9,6 +9,7 @@ from kcli.changes.all_changes import ToolChange
 from kcli.changes.journal import UNDO
 from kcli.client.connection import Connection
 from kcli.command_line import options, suggestions
+from kcli.command_line.conventions import Hint
 from kcli.errors import Failure
 from kcli.printing import print_message
 from kcli.report import Report
@@ -18,7 +19,7 @@ EXAMPLES = """
     kcli undo
     kcli undo 20261222-101500
 """
-SEE_HISTORY = "See 'kcli history'."
+SEE_HISTORY = Hint("See '{}'.", "history")
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
@@ -32,7 +33,7 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     """
     with options.open_admin(connection) as admin:
         cluster_id = admin.cluster_id()
-    change = _last_change(cluster_id) if entry is None else _change_with_id(entry, cluster_id)
+    change = _last_change(cluster_id) if entry is None else _change_with_id(entry, cluster_id, dry_run=dry_run)
     if entry is None and change_history.is_finished_undo(change.entry) and _explain_undone(change):
         return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
     print_message(f"Change {change.id}, by kcli {change.tool}: {change.summary}")
@@ -47,14 +48,15 @@ def _last_change(cluster_id: str | None) -> ToolChange:
         try:
             change = all_changes.read_change(tool, entry_id)
         except Failure as failure:
-            failure.advice = f"It may be the most recent change. To undo an earlier one, specify its id. {SEE_HISTORY}"
+            history = suggestions.hint_text(SEE_HISTORY)
+            failure.advice = f"It may be the most recent change. To undo an earlier one, specify its id. {history}"
             raise
         if change.entry.cluster_id == cluster_id and not change.is_step:
             return change
-    raise Failure(f"The journal has no change for cluster {cluster_id}", SEE_HISTORY)
+    raise Failure(f"The journal has no change for cluster {cluster_id}", suggestions.hint_text(SEE_HISTORY))
 
 
-def _change_with_id(entry_id: str, cluster_id: str | None) -> ToolChange:
+def _change_with_id(entry_id: str, cluster_id: str | None, *, dry_run: bool) -> ToolChange:
     """Return the journal entry `entry_id`, preferring an entry recorded for `cluster_id`. Raises Failure.
 
     The command that undoes the entry rejects an entry of another cluster.
@@ -62,10 +64,12 @@ def _change_with_id(entry_id: str, cluster_id: str | None) -> ToolChange:
     changes = [all_changes.read_change(*named) for named in all_changes.entry_ids() if named[1] == entry_id]
     changes = [change for change in changes if change.entry.cluster_id == cluster_id] or changes[:1]
     if not changes:
-        raise Failure(f"The journal has no change {entry_id}", SEE_HISTORY)
+        raise Failure(f"The journal has no change {entry_id}", suggestions.hint_text(SEE_HISTORY))
     # In earlier releases, changes that different tools made in the same second could have the same id.
     if changes[1:]:
-        lines = [f"  {suggestions.suggest_command(change.tool, UNDO, entry_id)}" for change in changes]
+        lines = [
+            f"  {suggestions.suggest_command(change.tool, UNDO, entry_id, is_dry_run=dry_run)}" for change in changes
+        ]
         raise Failure(f"Several commands have a change with id {entry_id}", "\n".join(["Choose one:", *lines]))
     return changes[0]
 

@@ -15,6 +15,7 @@ from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.client.model.results import require
 from kcli.command_line import options
+from kcli.command_line.suggestions import address_options
 from kcli.doctor import plan
 from kcli.doctor.model import Snapshot
 from kcli.doctor.queries import NO_CONTROLLER_ERRORS
@@ -22,7 +23,7 @@ from kcli.doctor.snapshot import TIMEOUTS, take_snapshot
 from kcli.errors import BrokerError, Failure, Unreachable, few_of
 from kcli.polling import Polling
 from kcli.printing import print_message
-from kcli.text import spelling
+from kcli.text import shell_commands, spelling
 from kcli.waits import Wait
 
 POLL_S = 1.0
@@ -92,9 +93,10 @@ def wait_for_restart(connection: Connection, stopped: Set[int], running: Set[int
         return
     effects = outage_text.summary(forecast.outage)
     if can_improve(forecast):
+        details = ("brokers", "can-stop", *map(str, sorted(stopped)), *address_options(connection))
         raise Failure(
             f"After {timeout_s} s, it is still not safe to stop {names}: {effects}.",
-            "No further nodes will be restarted. Run kcli brokers can-stop for details, or raise --timeout.",
+            f"No further nodes will be restarted. Raise --timeout, or see the details: {shell_commands.line(details)}",
         )
     if effects:
         print_message(f"Warning: without {names}, {effects}.")

@@ -71,13 +71,18 @@ def without_units_in_pairs(pairs: Iterable[str]) -> tuple[str, ...]:
 
 
 def name_for_topics(name: str) -> str | None:
-    """Return a hint with the topic-level equivalent of the broker config `name`, or None if it has no equivalent."""
+    """Return a hint with the topic-level equivalent of a broker config, or of a name with another unit; or None."""
     from kcli_server.model.configs.topic import TOPIC
 
     for config in TOPIC.values():
         for synonym, factor in config.synonyms:
             if synonym == name != config.name:
                 return f"For a topic it is {config.name}{'' if factor == 1 else ', in milliseconds'}."
+    stem, _, unit = name.rpartition(".")
+    if unit in ("seconds", "minutes", "hours", "days") and f"{stem}.ms" in TOPIC:
+        return f"Did you mean {stem}.ms? Its value is in milliseconds, unless it has a unit, as in 7d."
+    if unit in ("kb", "mb", "gb") and f"{stem}.bytes" in TOPIC:
+        return f"Did you mean {stem}.bytes? Its value is in bytes, unless it has a unit, as in 700MB."
     return None
 
 

@@ -54,8 +54,8 @@ class PosixShell:
     def print_line(self, path: str, number: int) -> str:
         return f"sed -n {number}p {self.quote(path)}"
 
-    def produce_from(self, path: str) -> str:
-        """What makes a file the standard input of `kcli produce`."""
+    def produce_from(self, path: str, command: str) -> str:
+        """What makes a file the standard input of `command`, a line of `kcli produce`."""
         return f"< {self.quote_untrusted(path)}"
 
     def select_lines(self, ranges: Sequence[LineRange]) -> str:
@@ -115,8 +115,8 @@ class PowerShell:
     def print_line(self, path: str, number: int) -> str:
         return f"{self.print_files([path])} | Select-Object -Index {number - 1}"
 
-    def produce_from(self, path: str) -> str:
-        return f"{self.print_files([path])} | kcli produce TOPIC"
+    def produce_from(self, path: str, command: str) -> str:
+        return f"{self.print_files([path])} | {command}"
 
     def select_lines(self, ranges: Sequence[LineRange]) -> str:
         first, last = ranges[0]

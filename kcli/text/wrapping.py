@@ -6,7 +6,7 @@ from textwrap import wrap
 from kcli.system.shell import SHELL
 
 SHELL_WORD = re.compile(SHELL.word_pattern)
-FINAL_COMMAND = re.compile(rf"(?<=[:.]) ((?:{SHELL.command_pattern}).*(?:[^.?]|=\.\.\.))$")  # NAME=... masks a secret
+FINAL_COMMAND = re.compile(rf"(?<=[:.|]) ((?:{SHELL.command_pattern}).*(?:[^.?]|=\.\.\.))$")  # NAME=... masks a secret
 QUOTED_COMMAND = re.compile(r"'kcli .*'\?$")
 CONTINUED = SHELL.continuation
 

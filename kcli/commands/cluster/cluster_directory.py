@@ -146,7 +146,10 @@ def chosen_nodes(cluster: LocalCluster, ids: Sequence[int]) -> list[NodeDirector
     for node in ids:
         if node not in directories:
             known = ", ".join(map(str, directories))
-            raise Failure(f"The cluster has no node {node}: it has {known}.", "See: kcli cluster status")
+            raise Failure(
+                f"The cluster has no node {node}: it has {known}.",
+                f"See: kcli cluster status{local.dir_option(cluster)}",
+            )
     return [directories[node] for node in dict.fromkeys(ids)]
 
 

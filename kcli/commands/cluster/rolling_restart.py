@@ -17,8 +17,6 @@ from kcli.doctor.stopping import wait_for_restart
 from kcli.errors import Failure
 from kcli.report import Report
 
-STATUS_COMMAND = "kcli cluster status"
-
 
 @click.command("rolling-restart", cls=argparse4j.Tool, examples="kcli cluster rolling-restart")
 @timeout_option
@@ -32,17 +30,18 @@ def rolling_restart(timeout_s: int, path: str | None) -> Report:
     --wait'. After Ctrl-C, it starts the stopped node and reports which nodes were restarted.
     """
     cluster = existing_cluster(path)
+    status_command = f"kcli cluster status{local.dir_option(cluster)}"
     with cluster.locked():
         directories = _in_restart_order(cluster)
         nodes = [local.read_node(directory) for directory in cluster.directories()]
         with ProgressLine() as progress:
             progress.describe("waiting until all nodes have caught up ")
-            cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, STATUS_COMMAND)
+            cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, status_command)
         results = restart_in_turn(
             directories,
             lambda directory: f"node {directory.node}",
-            lambda directory, progress_text: _restart(nodes, directory, progress_text, timeout_s),
-            STATUS_COMMAND,
+            lambda directory, progress_text: _restart(nodes, status_command, directory, progress_text, timeout_s),
+            status_command,
         )
     return report(cluster, "".join(f"{name.capitalize()} {result}.\n" for name, result in results.items()))
 
@@ -65,7 +64,9 @@ def _in_restart_order(cluster: LocalCluster) -> list[NodeDirectory]:
     )
 
 
-def _restart(nodes: Sequence[LocalNode], directory: NodeDirectory, progress_text: str, timeout_s: int) -> None:
+def _restart(
+    nodes: Sequence[LocalNode], status_command: str, directory: NodeDirectory, progress_text: str, timeout_s: int
+) -> None:
     """Restart one node once that is safe, and wait until it has caught up. On an interrupt, the node is still started.
 
     Raises Failure: the node does not start, or the cluster is not healthy in time.
@@ -84,6 +85,6 @@ def _restart(nodes: Sequence[LocalNode], directory: NodeDirectory, progress_text
             raise
         directory.wait_ready(starting, progress.tick)
         progress.describe(f"{progress_text}waiting for node {directory.node} to catch up ")
-        cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, STATUS_COMMAND)
+        cluster_health.wait_until_healthy(nodes, timeout_s, progress.tick, status_command)
     finally:
         progress.clear()

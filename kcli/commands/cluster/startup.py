@@ -194,7 +194,7 @@ def _change(
         )
     if changes_release:
         offered_versions.offer_release(cluster, release)
-    node_configs.check_counts(nodes, requested.brokers, requested.controllers)
+    node_configs.check_counts(nodes, requested.brokers, requested.controllers, local.dir_option(cluster))
     _change_configs(cluster, configs)
     membership.change_addresses(cluster, addresses)
     if missing_brokers > 0:

@@ -58,7 +58,7 @@ def up(path: str | None, requested: ClusterOptions) -> Report:
     text = f"The cluster is up{'' if started_nodes else ' already'}: {count_of(len(nodes), 'node')}."
     paused = [str(directory.node) for directory in directories if directory.state().status == PAUSED]
     if paused:
-        text += f" Paused: {', '.join(paused)} (kcli cluster resume NODE)."
+        text += f" Paused: {', '.join(paused)} (kcli cluster resume NODE{local.dir_option(cluster)})."
     admin_properties = cluster.client_properties(ADMIN) if nodes[0].credentials else None
     text = status_text.up(
         cluster.path,

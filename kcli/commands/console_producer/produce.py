@@ -9,6 +9,7 @@ from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.command_line import confluent_scripts, dry_runs, options
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.console_producer import render
 from kcli.commands.console_producer.line_format import read_line_format
 from kcli.commands.console_producer.request import LINE_READERS, ProducerRequest, adapts_to_link, producer_configs
@@ -133,9 +134,10 @@ def _single_value(request: ProducerRequest, config: ProducerConfig) -> bytes | N
     except OSError as error:
         raise ConfigurationError(f"Cannot read {request.file}: {error.strerror}") from error
     if len(content) > config.max_request:
+        redirection = SHELL.produce_from(request.file, suggest_command("produce", "TOPIC"))
         raise ConfigurationError(
             f"{request.file} is larger than max.request.size, {config.max_request} bytes",
-            f"For one record per line, use {SHELL.produce_from(request.file)}. For one large record, increase it "
+            f"For one record per line, use {redirection}. For one large record, increase it "
             "with --command-property, and increase the topic's max.message.bytes.",
         )
     return content

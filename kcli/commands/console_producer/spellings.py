@@ -1,5 +1,6 @@
 """The options and words of other programs and earlier releases that `kcli console-producer` accepts or explains."""
 
+from kcli.command_line.conventions import Hint
 from kcli.command_line.declaration import Spellings
 from kcli.command_line.guesses import KEY_SEPARATORS
 from kcli.system.shell import SHELL
@@ -23,7 +24,11 @@ SPELLINGS = Spellings(
     hints={
         **dict.fromkeys(
             ("-f", "-l", "--from-file"),
-            f"For one record per line: {SHELL.produce_from('FILE')}. For the whole file as one record: --file FILE.",
+            Hint(
+                f"For one record per line: {SHELL.produce_from('FILE', '{}')}. "
+                "For the whole file as one record: --file FILE.",
+                "produce TOPIC",
+            ),
         ),
         "--timestamp": 'Set the timestamp with --input json: {"timestamp": 1769860800000, "value": "a"}',
     },

@@ -71,7 +71,7 @@ class CopyOptions(NamedTuple):
 def copy_records(connection: Connection, selection: SelectionOptions, typed: CopyOptions) -> Report:
     sources = (*typed.sources, *typed.topic)
     if not sources:
-        raise UsageError("Specify the topics to copy: kcli copy TOPIC...")
+        raise UsageError("Specify the topics to copy", "Write their names after 'copy'.")
     source = NamedCluster(connection, suggestions.cluster_options(private=True))
     decoder = record_decoder(connection)
     range_options.note_case_sensitive_filters(

@@ -38,7 +38,7 @@ class SelectionOptions(NamedTuple):
 def select_records(typed: SelectionOptions, decoder: RecordDecoder, *, changes: bool = False) -> Selection:
     topics = [*typed.topics, *([] if typed.topic is None else [typed.topic])]
     if len(topics) != 1:
-        advice = "replay must come before the topic: kcli dead-letters replay TOPIC" if "replay" in topics else None
+        advice = "replay must come before the topic and all options." if "replay" in topics else None
         raise UsageError("Specify one dead letter topic", advice)
     range_options.note_case_sensitive_filters(typed.key, typed.key_regex, typed.header, ignore_case=typed.ignore_case)
     records = record_filter(

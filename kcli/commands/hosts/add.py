@@ -6,6 +6,7 @@ import click
 
 from kcli.cluster import node_configs
 from kcli.command_line import argparse4j, options
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
@@ -58,7 +59,7 @@ def add(
         if changes:
             confirm(changes.text, yes=yes)
         description.write()
-        command = f"kcli hosts add {' '.join(names)}"
+        command = suggest_command("hosts", "add", *names)
         with resumable(command):
             failures = apply_changes.apply(sessions, changes, timeout_s, command)
         bootstrap = node_configs.bootstrap_servers(sessions.cluster.nodes)

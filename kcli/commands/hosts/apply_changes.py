@@ -13,6 +13,8 @@ import kcli
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client import admin as admin_client
 from kcli.cluster.cluster_health import describe_quorum
+from kcli.cluster.node_configs import bootstrap_servers
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import render, voter_changes
 from kcli.commands.hosts.cluster_client import connection, query_unknown_brokers
 from kcli.commands.hosts.model import (
@@ -54,6 +56,7 @@ class PlannedChanges(NamedTuple):
     voter_changes    the nodes that become controllers or stop being controllers
     unknown_brokers  brokers that are not in the inventory
     silent           hosts that do not respond, and are left out
+    bootstrap        the addresses of the brokers
     """
 
     states: Mapping[str, HostState]
@@ -63,6 +66,7 @@ class PlannedChanges(NamedTuple):
     voter_changes: VoterChanges
     unknown_brokers: Sequence[UnknownBroker]
     silent: tuple[str, ...]
+    bootstrap: str
 
     def __bool__(self) -> bool:
         return any(self.by_host.values()) or self.voter_changes != VoterChanges()
@@ -72,7 +76,7 @@ class PlannedChanges(NamedTuple):
         return (
             render.planned(self.by_host, self.voter_changes)
             + render.left_out(self.silent)
-            + render.unknown_brokers(self.unknown_brokers)
+            + render.unknown_brokers(self.unknown_brokers, self.bootstrap)
         )
 
     @property
@@ -126,6 +130,7 @@ def plan_changes(
         voter_changes=voters.plan_voter_changes(cluster, quorum),
         unknown_brokers=query_unknown_brokers(cluster, leaving) if quorum is not None else (),
         silent=tuple(silent),
+        bootstrap=bootstrap_servers(cluster.nodes),
     )
 
 
@@ -204,7 +209,9 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
     to_change = [host for host in hosts if by_host.get(host.name)]
     _raise_failures(_prepare_all(sessions, changes, to_change), f"To resume: {command}")
     to_start = [host for host in to_change if START in by_host[host.name].serve]
-    _raise_failures(serve(sessions, to_start, ["start"], changes.states), "See: kcli hosts logs HOST")
+    _raise_failures(
+        serve(sessions, to_start, ["start"], changes.states), f"See: {suggest_command('hosts', 'logs', 'HOST')}"
+    )
     wait_for_cluster(sessions, nodes, timeout_s, WAITING, to_start)
     to_restart = [host for host in to_change if RESTART in by_host[host.name].serve]
     if not changes.silent:  # no node is stopped while another node is offline
@@ -220,7 +227,7 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
         return ()
     return tuple(
         f"{host.name} is still running with its old config or version: restarting it would lose the controller "
-        "majority. kcli hosts restart stops all nodes and starts them again."
+        f"majority. To stop all nodes, and start them again: {suggest_command('hosts', 'restart')}"
         for host in to_restart
     )
 

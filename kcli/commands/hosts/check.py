@@ -4,6 +4,7 @@ import click
 
 from kcli.cluster.node_configs import MAX_CONTROLLERS
 from kcli.command_line import argparse4j, options
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import render
 from kcli.commands.hosts.description_file import file_option, read_cluster
 from kcli.commands.hosts.sessions import connect
@@ -12,7 +13,7 @@ from kcli.report import Report
 
 STATIC_QUORUM = (
     "This cluster has a static quorum, so a failed controller cannot be replaced by another host. To change that, set "
-    "'quorum: dynamic' in the inventory while all hosts are running, then: kcli hosts up\n"
+    "'quorum: dynamic' in the inventory while all hosts are running, then: {}\n"
 )
 
 
@@ -29,7 +30,8 @@ def check(path: str) -> Report:
         result = survey(sessions)
     has_note = not sessions.cluster.dynamic and len(sessions.cluster.voters) >= MAX_CONTROLLERS
     return Report(
-        render.checked(result.states, result.findings) + (STATIC_QUORUM if has_note else ""),
+        render.checked(result.states, result.findings)
+        + (STATIC_QUORUM.format(suggest_command("hosts", "up")) if has_note else ""),
         render.checked_data(result.states, result.findings),
         failed=any(findings.wrong for findings in result.findings.values()),
     )

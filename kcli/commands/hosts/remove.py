@@ -8,6 +8,7 @@ from kcli.client import admin as admin_client
 from kcli.client.model import Topic
 from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import apply_changes, render
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
@@ -66,7 +67,7 @@ def remove(name: str, accept_data_loss: bool, dry_run: bool, yes: bool, timeout_
         if dry_run:
             return Report(text, changes.data)
         confirm(text, yes=yes)
-        command = f"kcli hosts remove {name}"
+        command = suggest_command("hosts", "remove", name)
         with resumable(command):
             failures = apply_changes.apply(sessions, changes, timeout_s, command)
             if states:

@@ -14,6 +14,7 @@ from kcli.commands.hosts.model import (
     VoterChanges,
 )
 from kcli.errors import few_of
+from kcli.text import shell_commands
 from kcli.text.tables import ACTIVE, labelled_lines, table_text
 from kcli.text.units import format_duration, format_size
 
@@ -79,16 +80,15 @@ def left_out(silent: Sequence[str]) -> str:
     return "".join(f"{name} does not answer, and is left out\n" for name in silent)
 
 
-def unknown_brokers(brokers: Sequence[UnknownBroker]) -> str:
+def unknown_brokers(brokers: Sequence[UnknownBroker], bootstrap: str) -> str:
     """Format a line for each broker that is not in the inventory."""
     lines = []
     for broker in brokers:
         state = "is not alive" if broker.address is None else f"({broker.address}) is alive"
         line = f"broker {broker.id} {state}, and the description does not name it"
         if broker.partitions:
-            line += (
-                f": {broker.partitions} partitions have replicas there; to move them: kcli reassign drain {broker.id}"
-            )
+            drain = shell_commands.line(("reassign", "drain", str(broker.id), "--bootstrap-server", bootstrap))
+            line += f": {broker.partitions} partitions have replicas there; to move them: {drain}"
         lines.append(f"{line}\n")
     return "".join(lines)
 

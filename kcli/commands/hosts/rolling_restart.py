@@ -8,6 +8,7 @@ from kcli.client.model.nodes import LocalNode
 from kcli.cluster.cluster_health import connection_to, describe_quorum, wait_until_healthy
 from kcli.cluster.rolling_restarts import restart_in_turn
 from kcli.command_line.progress import ProgressLine
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts.model import Host, HostState
 from kcli.commands.hosts.plan import host_files
 from kcli.commands.hosts.sessions import Sessions
@@ -16,7 +17,6 @@ from kcli.errors import Failure
 
 SERVE_S = 330.0  # for nodes to stop, and to start again
 CHECK_INTERVAL_S = 2.0  # between two checks whether started nodes have ended
-STATUS_COMMAND = "kcli hosts status"
 
 
 def serve(
@@ -57,7 +57,7 @@ def wait_for_cluster(
 
     progress.describe(text)
     try:
-        wait_until_healthy(nodes, timeout_s, tick, STATUS_COMMAND)
+        wait_until_healthy(nodes, timeout_s, tick, suggest_command("hosts", "status"))
     finally:
         progress.clear()
 
@@ -84,4 +84,4 @@ def restart_hosts(
         wait_for_cluster(sessions, nodes, timeout_s, f"{progress_text}waiting for {host.name} to catch up ", [host])
 
     order = sorted(hosts, key=lambda host: quorum is not None and host.members[0].node.id == quorum.leader)
-    return restart_in_turn(order, lambda host: host.name, restart, STATUS_COMMAND)
+    return restart_in_turn(order, lambda host: host.name, restart, suggest_command("hosts", "status"))

@@ -8,6 +8,7 @@ from kcli.cluster import cluster_health
 from kcli.cluster.rolling_restarts import timeout_option
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.confirmation import require_confirmation
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import render
 from kcli.commands.hosts.confirmation import resumable
 from kcli.commands.hosts.description_file import file_option, hosts_argument, read_cluster
@@ -55,9 +56,10 @@ def _split_by_setup(
 ) -> tuple[dict[str, HostState], dict[str, Failure]]:
     """Return the states of the hosts that `kcli hosts up` has set up, and a Failure for each remaining host."""
     path = sessions.cluster.path(host_files.NODES)
+    advice = f"First: {suggest_command('hosts', 'up')}"
     return parallel.split_failures(
         {
-            name: Failure("it has no node yet", "First: kcli hosts up") if state.files.get(path) is None else state
+            name: Failure("it has no node yet", advice) if state.files.get(path) is None else state
             for name, state in states.items()
         }
     )
@@ -106,7 +108,7 @@ def _check_stop(cluster: HostsCluster, hosts: Sequence[Host], running: set[str])
         return
     reason, _ = cluster_health.unhealthy_reason(cluster.nodes, None)
     if reason is not None:
-        raise Failure(f"It is not safe to stop another node now: {reason}.", "See: kcli hosts status")
+        raise Failure(f"It is not safe to stop another node now: {reason}.", "See:", command=("hosts", "status"))
 
 
 def _stop(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostState]) -> dict[str, Failure | None]:
@@ -161,7 +163,7 @@ def restart(names: Sequence[str], rolling: bool, dry_run: bool, yes: bool, timeo
             return dry_runs.report(["stop all nodes at once, and start them again"])
         consequence = "This restarts all nodes at once, and takes the cluster offline until they are back."
         require_confirmation([consequence], "Restart them?", yes=yes)
-        with resumable("kcli hosts start"):
+        with resumable(suggest_command("hosts", "start")):
             _, failures = parallel.split_failures(_stop(sessions, hosts, states))
             started = serve(sessions, hosts, ["start"], states)
         return report_results({**started, **failures}, "restarted")

@@ -5,6 +5,7 @@ import click
 from kcli.cluster import availability, node_configs, status_text
 from kcli.cluster.cluster_health import STATUS_TIMEOUT_MS, describe_quorum, describe_topics
 from kcli.command_line import argparse4j, options
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import render
 from kcli.commands.hosts.cluster_client import query_unknown_brokers
 from kcli.commands.hosts.description_file import file_option, read_cluster
@@ -42,12 +43,12 @@ def status(path: str) -> Report:
         sum((health.under_replicated or {}).values()),
         health.without_leader,
         len(running),
-        start_command="kcli hosts start",
+        start_command=suggest_command("hosts", "start"),
     )
     bootstrap = node_configs.bootstrap_servers(cluster.nodes)
     unknown_brokers = query_unknown_brokers(cluster) if quorum else ()
     return Report(
-        render.status(rows, bootstrap, summary + render.unknown_brokers(unknown_brokers)),
+        render.status(rows, bootstrap, summary + render.unknown_brokers(unknown_brokers, bootstrap)),
         render.status_data(rows, bootstrap, unknown_brokers),
         failed=any(row.state != render.RUNNING for row in rows),
     )

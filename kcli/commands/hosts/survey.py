@@ -3,6 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kcli.command_line.suggestions import cluster_options
 from kcli.commands.hosts.model import KAFKA, Host, HostFindings, HostsCluster, HostState
 from kcli.commands.hosts.plan import checks
 from kcli.commands.hosts.sessions import Sessions
@@ -35,7 +36,10 @@ def survey(sessions: Sessions) -> Survey:
     notes: dict[str, list[str]] = {host.name: [] for host in hosts}
     clocks = checks.check_clocks(states)
     for host in hosts:
-        for findings in (checks.check_host(cluster, host, states[host.name]), clocks.get(host.name, HostFindings())):
+        for findings in (
+            checks.check_host(cluster, host, states[host.name], cluster_options()),
+            clocks.get(host.name, HostFindings()),
+        ):
             problems[host.name] += findings.wrong
             notes[host.name] += findings.notes
     for name, lines in connection_problems(sessions, hosts, states).items():

@@ -6,6 +6,7 @@ import click
 
 from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line import argparse4j, options
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import apply_changes, cluster_client, render
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import read_cluster
@@ -16,8 +17,6 @@ from kcli.report import Report
 
 if TYPE_CHECKING:
     from kcli.manifests.initial_manifest import InitialManifest
-
-COMMAND = "kcli hosts up"
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts up --dry-run\nkcli hosts up --yes --manifest kafka.yaml")
@@ -40,11 +39,11 @@ def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: "I
         if changes:
             confirm(changes.text, yes=yes)
         else:
-            print_message(
-                f"Nothing to change.\n{render.unknown_brokers(changes.unknown_brokers)}".rstrip("\n"), on_stdout=True
-            )
-        with resumable(COMMAND):
-            failures = apply_changes.apply(sessions, changes, timeout_s, COMMAND)
+            unknown_brokers = render.unknown_brokers(changes.unknown_brokers, changes.bootstrap)
+            print_message(f"Nothing to change.\n{unknown_brokers}".rstrip("\n"), on_stdout=True)
+        command = suggest_command("hosts", "up")
+        with resumable(command):
+            failures = apply_changes.apply(sessions, changes, timeout_s, command)
         bootstrap = bootstrap_servers(sessions.cluster.nodes)
     report = Report(f"The cluster is up.\n  brokers  {bootstrap}\n", changes.data, failures)
     if initial_manifest is None:

@@ -7,6 +7,8 @@ from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.cluster.cluster_health import connect as connect_admin
 from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line import argparse4j, options
+from kcli.command_line.conventions import Hint
+from kcli.command_line.suggestions import hint_text, suggest_command
 from kcli.commands import features as features_tool
 from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.apply_changes import PlannedChanges
@@ -24,6 +26,9 @@ EXAMPLES = """
     kcli hosts upgrade --rolling --to kafka_2.13-4.4.0.tgz
     kcli hosts upgrade --finalize
 """
+ALL_AT_ONCE = Hint(
+    "To upgrade all hosts at once: {}, set the version in the inventory, then {}.", "hosts stop", "hosts up"
+)
 
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
@@ -50,7 +55,7 @@ def upgrade(
     if new_version is not None and not rolling:
         raise UsageError(
             "--to requires --rolling",
-            "To upgrade all hosts at once: kcli hosts stop, set the version in the inventory, then kcli hosts up.",
+            hint_text(ALL_AT_ONCE),
         )
     old_document = read_document(path)
     document = dict(old_document)
@@ -69,16 +74,17 @@ def upgrade(
         if changes:
             confirm(changes.text, yes=yes)
         description.write()
-        options_given = f"--rolling --to {new_version}" if new_version is not None else "--finalize"
-        command = f"kcli hosts upgrade {options_given}"
+        options_given = ("--rolling", "--to", new_version) if new_version is not None else ("--finalize",)
+        command = suggest_command("hosts", "upgrade", *options_given)
         with resumable(command):
             failures = apply_changes.apply(sessions, changes, timeout_s, command)
         text = "All nodes run the version in the description.\n"
         if finalize and not failures:
             _enable_features(sessions)
         elif old_version:
-            text += f"To go back: kcli hosts upgrade --rolling --to {old_version}\n"
-            text += "To enable the new features when all is well: kcli hosts upgrade --finalize\n"
+            text += f"To go back: {suggest_command('hosts', 'upgrade', '--rolling', '--to', old_version)}\n"
+            finalizing = suggest_command("hosts", "upgrade", "--finalize")
+            text += f"To enable the new features when all is well: {finalizing}\n"
     return Report(text, changes.data, failures)
 
 
@@ -109,4 +115,4 @@ def _enable_features(sessions: Sessions) -> None:
     if options.run_command(
         features_tool.command, "features", ["upgrade", *target, "--bootstrap-server", bootstrap_servers(nodes)]
     ):
-        raise Failure("The features have not changed.", "See: kcli features describe")
+        raise Failure("The features have not changed.", "See:", command=("features", "describe"))

@@ -34,8 +34,9 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
                 raise Failure(
                     f"Controller {offline[0]} is offline, but all controllers must be running the first time that a "
                     "cluster changes them.",
-                    "Start it or, if its host is permanently lost, give another machine its name and run kcli hosts "
-                    "up. See docs/guides/hosts.md, 'Replace a failed host'",
+                    "Start it or, if its host is permanently lost, give another machine its name (see "
+                    "docs/guides/hosts.md, 'Replace a failed host'). Then:",
+                    command=("hosts", "up"),
                 )
             # A new active controller may not know yet what the others support.
             if not polling.pause():

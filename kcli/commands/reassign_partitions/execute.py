@@ -34,6 +34,7 @@ from kcli.reassignments.runs.output import PlainFailure, report_or_raise
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
 from kcli.reassignments.throttles.throttle_claims import Claims
 from kcli.report import Report
+from kcli.text.shell_commands import path_argument
 from kcli.text.tables import wrapped_text
 from kcli.text.units import count_of
 
@@ -247,7 +248,11 @@ def _summary(execution: Execution, preview: PlanPreview, outcome: Outcome, plan_
     if outcome.rejected or not outcome.started:
         return
     # A plan from standard input has no file to verify, but `apply` adopts its moves.
-    watch = ("apply", outcome.entry) if plan_file == "-" and outcome.entry else ("verify", plan_file, "--wait")
+    watch = (
+        ("apply", outcome.entry)
+        if plan_file == "-" and outcome.entry
+        else ("verify", path_argument(plan_file), "--wait")
+    )
     if preview.moves:
         yield f"Started the reassignment of {count_of(len(preview.moves), 'partition')}."
     if preview.moves or execution.throttles:

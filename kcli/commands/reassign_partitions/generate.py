@@ -9,7 +9,8 @@ from kcli.changes.optional_reads import Unknown, if_available
 from kcli.client.admin import Admin
 from kcli.client.model import Cluster, Topic
 from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
-from kcli.command_line.suggestions import suggest_command
+from kcli.command_line.conventions import Hint
+from kcli.command_line.suggestions import hint_text, suggest_command
 from kcli.commands.reassign_partitions import preflight
 from kcli.commands.reassign_partitions.placement import assignment
 from kcli.commands.reassign_partitions.plan_files import read_document, write_plan
@@ -24,11 +25,12 @@ from kcli.reassignments.rules.partition_status import current_targets, replicas_
 from kcli.reassignments.runs.decisions.observation import Observation
 from kcli.reassignments.runs.decisions.preview import PlanLimits, PlanPreview
 from kcli.report import Report
+from kcli.text.shell_commands import path_argument
 from kcli.text.tables import wrapped_text
 
 NOT_JSON = "The input string is not a valid JSON"
 TOPICS_EXAMPLE = 'Expected format: {"topics": [{"topic": "orders"}], "version": 1}'
-LISTING_ADVICE = "To list all: kcli reassign execute PLAN --dry-run | cat"
+LISTING_ADVICE = Hint("To list all: {} | cat", "reassign execute PLAN --dry-run")
 SEEDS = 100_000  # a random seed is short, because the user may type it to get the same plan again
 
 
@@ -58,7 +60,7 @@ def generate(admin: Admin, request: GenerateRequest, presentation: Presentation)
         previous = {partition: observed.replicas(partition) for partition in observed.partitions}
         write_plan(request.plan_file, ReassignmentPlan(targets, cluster.id, previous))
 
-    preflight.show_preview("Proposal", preview, presentation, listing_advice=LISTING_ADVICE)
+    preflight.show_preview("Proposal", preview, presentation, listing_advice=hint_text(LISTING_ADVICE))
     current = current_targets(targets, replicas_by_partition(topics), observed.log_dirs)
     data = {
         "action": "generate",
@@ -133,4 +135,4 @@ def _next_steps(
         return [saved]
     # Like Kafka's tool, `execute` rejects a plan with a dead broker.
     action = "execute" if all(broker in alive for move in preview.moves for broker in move.after) else "apply"
-    return [saved, f"Start it with: {suggest_command('reassign', action, request.plan_file)}"]
+    return [saved, f"Start it with: {suggest_command('reassign', action, path_argument(request.plan_file))}"]

@@ -12,6 +12,7 @@ from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, RecordedReassignment
 from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, may_proceed, required
+from kcli.command_line.conventions import Hint
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
@@ -47,6 +48,7 @@ from kcli.reassignments.throttles.throttle_claims import ThrottleUse
 from kcli.reassignments.throttles.throttle_configs import ReplicationRoute
 from kcli.report import Report
 from kcli.text.quantities import parse_duration_ms
+from kcli.text.shell_commands import path_argument
 from kcli.text.units import format_size
 from kcli.waits import Wait
 
@@ -127,7 +129,7 @@ class PlanOptions(NamedTuple):
     def is_carried_out(self) -> bool:
         return self.execute or self.yes
 
-    def check(self) -> None:
+    def check(self, *, can_be_saved: bool) -> None:
         if self.snapshot is not None and self.window_ms is not None:
             raise UsageError("--window cannot be used with --snapshot", "Pass it to 'kcli reassign snapshot' instead.")
         if not self.is_carried_out:
@@ -136,16 +138,15 @@ class PlanOptions(NamedTuple):
         if self.dry_run:
             raise UsageError(f"--dry-run cannot be used with {flag}")
         if self.snapshot is not None:
-            raise UsageError(
-                f"{flag} cannot be used with --snapshot", "Use --plan-file FILE, then 'kcli reassign apply FILE'."
-            )
+            hint = Hint("Use --plan-file FILE, then '{}'.", "reassign apply FILE")
+            raise UsageError(f"{flag} cannot be used with --snapshot", suggestions.hint_text(hint))
         if self.add_brokers:
             raise UsageError(
                 f"{flag} cannot be used with --add-brokers",
                 "Start the new brokers, then plan again without --add-brokers.",
             )
         if not self.yes and PROMPT.lacks_yes:
-            advice = "Use --yes, or save the plan for review with --plan-file FILE."
+            advice = "Use --yes, or save the plan for review with --plan-file FILE." if can_be_saved else "Use --yes."
             raise UsageError("There is no terminal to ask for confirmation", advice)
 
 
@@ -193,7 +194,7 @@ def planner_options(body: Callable[..., Report]) -> options.Body:
 
     @wraps(body)
     def connect(connection: Connection, plan_options: PlanOptions, **values: object) -> Report:
-        plan_options.check()
+        plan_options.check(can_be_saved=not values.get("end"))
         plan_options = plan_options._replace(
             rules_file=policy.placement_rules(plan_options.rules, connection),
             apply_options=plan_options.apply_options._replace(default_throttle=policy.default_throttle(connection)),
@@ -342,7 +343,9 @@ def _show_preview(
     notes = [
         *obstacles.added_brokers(source.cluster.layout, layout),
         *_origin_of_rules(plan_options.rules_file),
-        *obstacles.brokers_in_maintenance(layout.policy, {*planner.demoted, *planner.promoted}, planner.cordons),
+        *obstacles.brokers_in_maintenance(
+            layout.policy, {*planner.demoted, *planner.promoted}, planner.cordons, suggestions.suggest_command
+        ),
         *planner.explain(comparison),
         *lower_rate,
     ]
@@ -482,5 +485,5 @@ def _next_step(plan_options: PlanOptions) -> str:
     if plan_options.snapshot is not None:
         command = " ".join(("kcli reassign apply", *plan_options.apply_options.limit_arguments))
         return f"Apply it to its cluster with '{command}'.\n"
-    words = ("apply", plan_options.plan_file, *plan_options.apply_options.limit_arguments)
+    words = ("apply", path_argument(plan_options.plan_file), *plan_options.apply_options.limit_arguments)
     return f"Carry it out with: {suggestions.suggest_command('reassign', *words)}\n"

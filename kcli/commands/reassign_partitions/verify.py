@@ -1,6 +1,7 @@
 """verify: the status of a plan. Once no reassignment of the cluster is in progress, the throttles are cleared."""
 
 import math
+import os
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from typing import NamedTuple
@@ -10,7 +11,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import CopyProgress, DirectoryMoveStatus, MoveStatus, ReassignmentPlan
 from kcli.command_line import protection
-from kcli.command_line.suggestions import suggest_command
+from kcli.command_line.suggestions import is_temporary, suggest_command
 from kcli.commands.reassign_partitions import plan_throttles
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.commands.reassign_partitions.plan_throttles import Clearing, PlanThrottles
@@ -31,6 +32,7 @@ from kcli.reassignments.rules.partition_status import (
 from kcli.reassignments.runs import journal, render_runs, throttles
 from kcli.reassignments.runs.output import ProgressBar, report_or_raise
 from kcli.report import Report
+from kcli.text.shell_commands import path_argument, topic_arguments
 from kcli.text.tables import wrapped_text
 from kcli.text.units import count_of, format_size
 
@@ -40,7 +42,7 @@ EXIT_CODES = {"done": SUCCESS, "failed": FAILED, "in progress": 2}
 CONFIRMING_READS = 6
 LAGGING_READS = 60  # the limit instead, while the broker's metadata seems to lag
 COMPARISON_TIMEOUT_MS = 2000  # for the metadata of another broker
-MAX_TOPICS = 10  # in a suggested election; for more, it covers the whole cluster
+MAX_TOPICS = 10  # in a suggested election; for more, it takes the partitions from the plan file
 
 
 class PlanStatus(NamedTuple):
@@ -243,12 +245,14 @@ def _report(
     )
     report = plan_throttles.add_to_report(report, clearing, presentation)
     if presentation.is_terminal_view:
-        report = report._replace(text=report.text + wrapped_text(_election_advice(status)))
+        report = report._replace(
+            text=report.text + wrapped_text(_election_advice(status, request.reassignment_json_file))
+        )
     return report_or_raise(report, clearing.failure if clearing else None, presentation)
 
 
 def _next_steps(status: PlanStatus, progress: CopyProgress | None, request: VerifyRequest) -> Iterator[str]:
-    plan_file = request.reassignment_json_file
+    plan_file = path_argument(request.reassignment_json_file)
     if progress and progress.total:
         yield f"The moving partitions have copied {format_size(progress.copied)} of {format_size(progress.total)}."
     if status.state == "in progress":
@@ -260,9 +264,12 @@ def _next_steps(status: PlanStatus, progress: CopyProgress | None, request: Veri
         yield f"Preview the rest: {suggest_command('reassign', 'execute', plan_file, '--dry-run')}"
 
 
-def _election_advice(status: PlanStatus) -> Iterator[str]:
+def _election_advice(status: PlanStatus, plan_file: str) -> Iterator[str]:
     if status.state == "done" and status.electable:
         topics = sorted({partition.topic for partition in status.electable})
-        command = suggest_command("leader-election", "preferred", *(topics if len(topics) <= MAX_TOPICS else ()))
+        needs_file = len(topics) > MAX_TOPICS or any(topic.startswith("-") for topic in topics)
+        can_reread = os.path.isfile(plan_file) and not is_temporary(plan_file)
+        selection = ("--path-to-json-file", plan_file) if needs_file and can_reread else topic_arguments(topics)
+        command = suggest_command("leader-election", "preferred", *selection)
         yield f"The preferred replica does not lead {few_of(status.electable)} yet."
         yield f"Elect it: {command}"

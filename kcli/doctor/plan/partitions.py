@@ -182,6 +182,7 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
             factor = min(map(topic.factor, topic.topic.partitions))
             min_isr = topic.min_isr if has_old_brokers else min(topic.min_isr, factor)
             topics_by_safety[factor, min_isr].append(topic.topic.name)
+    configured_min_isr = {topic.topic.name: topic.min_isr for topic in snapshot.topics or ()}
     for (factor, min_isr), topics in sorted(topics_by_safety.items()):
         facts: dict[str, Fact] = {"topics": names(topics), "factor": factor, "least": min_isr}
         if min_isr > factor:
@@ -224,6 +225,8 @@ def replication(snapshot: Snapshot) -> Iterator[Finding]:
                 )
             elif _count_open(snapshot) > factor:  # lowering min.insync.replicas to 1 would risk losing records
                 advice = "To preview a replication factor of 3:"
+                if any(configured_min_isr[topic] >= SAFE_FACTOR for topic in topics):
+                    advice = f"Also lower min.insync.replicas to 2 where it is higher. {advice}"
                 yield Finding(
                     check="replication",
                     severity=WARNING,

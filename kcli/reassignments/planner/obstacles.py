@@ -2,7 +2,7 @@
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator
 
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
@@ -84,12 +84,16 @@ def unhealthy_destinations(comparison: Comparison, chosen: Collection[int | None
     yield from problem_sentences(layout, used)
 
 
-def brokers_in_maintenance(policy: Policy, demoting: Collection[int], draining: Collection[int]) -> Iterator[str]:
+def brokers_in_maintenance(
+    policy: Policy, demoting: Collection[int], draining: Collection[int], suggest_command: Callable[..., str]
+) -> Iterator[str]:
     """Yield a reminder for each broker that is still demoted or drained from an earlier command."""
     for broker in sorted(policy.demoted.difference(demoting)):
-        yield f"Broker {broker} is demoted and is assigned no leaders until 'kcli reassign demote {broker} --end'."
+        command = suggest_command("reassign", "demote", str(broker), "--end")
+        yield f"Broker {broker} is demoted and is assigned no leaders until '{command}'."
     for broker in sorted(policy.drained.difference(draining)):
-        yield f"Broker {broker} is drained and is assigned no replicas until 'kcli reassign drain {broker} --end'."
+        command = suggest_command("reassign", "drain", str(broker), "--end")
+        yield f"Broker {broker} is drained and is assigned no replicas until '{command}'."
 
 
 def rejected_moves(layout: ReplicaLayout, moves: Moves) -> tuple[set[TopicPartition], tuple[str, ...]]:

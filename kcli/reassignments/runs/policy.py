@@ -17,6 +17,7 @@ from kcli.reassignments.runs.apply_options import parse_throttle
 from kcli.reassignments.runs.decisions import maintenance
 from kcli.reassignments.runs.decisions.maintenance import EntriesByBroker
 from kcli.reassignments.runs.journal import JOURNAL, readable_ids, record_end
+from kcli.text import shell_commands
 
 
 class RulesFile(NamedTuple):
@@ -86,7 +87,9 @@ def default_throttle(connection: Connection | None) -> int | str | None:
         return parse_throttle(text)
     except Failure:
         message = f"The throttle '{text}' of the context '{name}' is not a rate"
-        raise Failure(message, "To replace it:", command=("context", "set", name, "--throttle", "50MB")) from None
+        # This command takes no options that select a cluster.
+        command = shell_commands.line(("context", "set", name, "--throttle", "50MB"))
+        raise Failure(message, f"To replace it: {command}") from None
 
 
 def standing_policy(connection: Connection | None, cluster_id: str | None, layout: ReplicaLayout) -> Policy:

@@ -8,6 +8,7 @@ from kcli.commands.hosts.plan import data_directories, host_files
 from kcli.commands.hosts.plan.description import VOTERS
 from kcli.commands.hosts.ssh import host_packages as packages
 from kcli.errors import Failure, few_of
+from kcli.text import shell_commands
 from kcli.text.units import format_size
 from kcli_protocol.properties import parse_to_dict
 
@@ -29,21 +30,25 @@ def parse_host_state(response: Mapping[str, Any], sent_ms: int, received_ms: int
     return HostState(**fields, ahead_ms=ahead, servers=servers)
 
 
-def check_host(cluster: HostsCluster, host: Host, state: HostState) -> HostFindings:
-    """Check a single host against the inventory, without comparing it with other hosts."""
+def check_host(cluster: HostsCluster, host: Host, state: HostState, file_option: Sequence[str] = ()) -> HostFindings:
+    """Check a single host against the inventory, without comparing it with other hosts.
+
+    file_option  selects the inventory in suggested commands
+    """
     problems = []
     notes = []
     if not state.writable:
         problems.append(f"{state.user} cannot write to {cluster.directory}: create it, and make {state.user} its owner")
-    problems += _server_problems(cluster, state)
+    problems += _server_problems(cluster, state, file_option)
     if not state.programs and state.free_bytes < PROGRAM_BYTES:
         problems.append(too_little_space(cluster, state))
-    problems += data_directories.directory_problems(cluster, host, state)
+    problems += data_directories.directory_problems(cluster, host, state, file_option)
     for path, directory in state.directories.items():
         if directory.free_bytes < LOW_SPACE_BYTES:
             notes.append(f"{path} has {format_size(directory.free_bytes)} left")
     if state.servers and not state.has_keeper:
-        notes.append(f"the process that restarts failed nodes is not running: kcli hosts restart {host.name}")
+        restart = shell_commands.line(("hosts", "restart", host.name), file_option)
+        notes.append(f"the process that restarts failed nodes is not running: {restart}")
     problems += [f"it cannot resolve the name {name}" for name, addresses in state.names.items() if not addresses]
     problems += _changed_voters(cluster, host, state)
     unit = state.files.get(host_files.UNIT_PATH)
@@ -65,12 +70,13 @@ def too_little_space(cluster: HostsCluster, state: HostState) -> str:
     )
 
 
-def _server_problems(cluster: HostsCluster, state: HostState) -> list[str]:
+def _server_problems(cluster: HostsCluster, state: HostState, file_option: Sequence[str]) -> list[str]:
     """Why a host cannot run the server of its cluster."""
     if cluster.user and cluster.user != state.user and not state.root:
         return [f"the SSH user is {state.user}, but only root can run nodes as {cluster.user}"]
     if not state.has_user:
-        return [f"there is no user {cluster.user}. Create it: kcli hosts run 'useradd --system {cluster.user}'"]
+        creation = shell_commands.line(("hosts", "run", f"useradd --system {cluster.user}"), file_option)
+        return [f"there is no user {cluster.user}. Create it: {creation}"]
     if cluster.server != KAFKA:
         is_supported = packages.parse_platform(state.platform) is not None
         return [] if is_supported else [f"there are no packages for {state.platform}: hosts need Linux and CPython"]

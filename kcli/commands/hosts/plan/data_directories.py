@@ -1,13 +1,16 @@
 """Checks of data directories: kcli never formats a directory that may contain data, or drops one that does."""
 
+from collections.abc import Sequence
+
 from kcli.commands.hosts.model import DataDirectory, Host, HostNode, HostsCluster, HostState
+from kcli.text import shell_commands
 from kcli.text.units import format_size
 
 MIN_FREE_BYTES = 256 << 20  # for the first segments of a node
 FORMATTED = "formatted"  # a file that lists the formatted directories of a host
 
 
-def directory_problems(cluster: HostsCluster, host: Host, state: HostState) -> list[str]:
+def directory_problems(cluster: HostsCluster, host: Host, state: HostState, file_option: Sequence[str]) -> list[str]:
     text = state.files.get(cluster.path(FORMATTED)) or ""
     formatted = {path: directory_id for path, _, directory_id in (line.partition("\t") for line in text.splitlines())}
     present_ids = {directory.meta.get("directory.id") for directory in state.directories.values() if directory.meta}
@@ -19,7 +22,7 @@ def directory_problems(cluster: HostsCluster, host: Host, state: HostState) -> l
             if member.node.port is None and directory.partitions:
                 problems.append(
                     f"{path} holds {directory.partitions} partitions, and node {member.node.id} would no longer be a "
-                    f"broker. First: kcli hosts drain {host.name}"
+                    f"broker. First: {shell_commands.line(('hosts', 'drain', host.name), file_option)}"
                 )
     for path, directory in state.former_directories.items():
         if directory.holds == "node":

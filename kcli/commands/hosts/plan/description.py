@@ -230,14 +230,16 @@ def check_stop(cluster: HostsCluster, stopping: Collection[str], running: Collec
     if len(stopping) > 1:
         raise Failure(
             f"{few_of(sorted(stopping))}: you can stop either one host or all of them.",
-            "Stop one at a time, and wait until it is back; or stop all: kcli hosts stop",
+            "Stop one at a time, and wait until it is back; or stop all:",
+            command=("hosts", "stop"),
         )
     left = {host.name for host in cluster.voters} & {*running} - stopping
     if stopping & {host.name for host in cluster.voters} and len(left) * 2 <= len(cluster.voters):
         raise Failure(
             f"Without {few_of(sorted(stopping))}, only {len(left)} of {len(cluster.voters)} controllers would be "
             "left, which is not a majority.",
-            "Start the others first; or stop all: kcli hosts stop",
+            "Start the others first; or stop all:",
+            command=("hosts", "stop"),
         )
 
 
@@ -246,5 +248,6 @@ def check_rolling_restart(cluster: HostsCluster, names: Collection[str]) -> None
     if len(cluster.voters) < node_configs.MAX_CONTROLLERS and any(host.name in names for host in cluster.voters):
         raise Failure(
             f"The cluster has {count_of(len(cluster.voters), 'controller')}, so stopping one would lose the majority.",
-            "A rolling restart needs three. kcli hosts restart stops all nodes, and starts them again.",
+            "A rolling restart needs three. To stop all nodes, and start them again:",
+            command=("hosts", "restart"),
         )

@@ -232,3 +232,9 @@ def test_each_broker_has_its_own_port_for_the_schema_registry() -> None:
     }
     with pytest.raises(Failure, match="Port 9093 would be used by both a node and the schema registry"):
         node_configs.plan_nodes(2, 1, places._replace(registry_port=9093), lambda port: port)
+
+
+def test_the_advice_to_remove_a_cluster_has_its_directory() -> None:
+    with pytest.raises(Failure) as failure:
+        node_configs.check_counts(THREE, None, 1, " --dir /other")
+    assert failure.value.lines[1].endswith(": kcli cluster down --dir /other; kcli cluster wipe --dir /other")

@@ -5,7 +5,7 @@ import shlex
 
 import pytest
 
-from kcli.command_line import hints, kafka_scripts, old_names
+from kcli.command_line import hints, kafka_scripts, old_names, rejected_lines
 from kcli.command_line.conventions import Hint
 from kcli.text.wrapping import wrap_notice
 from tests.support.running.parsing import parse, parse_given
@@ -138,6 +138,11 @@ def test_a_suggested_command_applies_to_what_was_asked_for(line, command):
     assert advice(line).endswith(f": kcli {command}")
 
 
+def test_no_declared_option_is_taken_for_a_misspelled_cluster_option():
+    names = {name for _, context in command_contexts() for option in context.command.params for name in option.opts}
+    assert [name for name in names if "HOST:PORT" in rejected_lines.cluster_options([name, "a"])] == []
+
+
 def test_commands_with_repeated_options_stand_on_lines_of_their_own():
     assert advice("reassign pause --context c").splitlines() == [
         "To slow the reassignments down:",
@@ -147,7 +152,9 @@ def test_commands_with_repeated_options_stand_on_lines_of_their_own():
     ]
 
 
-@pytest.mark.parametrize("mistake", ["tpics delete orders", "reassign pause", "reassign cancel -X sasl.password=a"])
+@pytest.mark.parametrize(
+    "mistake", ["tpics delete orders", "produce orders a.txt", "reassign pause", "reassign cancel -X sasl.password=a"]
+)
 def test_a_narrow_terminal_does_not_cut_the_cluster_off_a_command(mistake):
     lines = wrap_notice(advice(f"{mistake} --context other"), 30).replace("\\\n", "").splitlines()
     assert {"--context other" in line for line in lines if "kcli" in line} == {True}

@@ -5,6 +5,7 @@ import re
 from pathlib import Path
 
 from kcli.cli import ALIASES, COMMANDS
+from kcli.command_line.advice_lines import takes_option
 from tests.support.project import mentions
 from tests.support.running.parsing import parse
 from tools.reference import command_contexts
@@ -18,6 +19,10 @@ EXAMPLE = re.compile(rf"(?<![\w/-])kcli {WORDS}")
 SUGGESTION = re.compile(rf"(?:: |^!? +)kcli {WORDS}$", re.MULTILINE)
 # In the code, a line may also be named in quotes. "kcli cluster sets it" is a sentence.
 IN_TEXT = re.compile(r"(?:: |')kcli (?!\w+ sets )([a-z][^'\n;,.:(){]*)")
+# What a string tells the user to run, unless it is an example. "Use kcli configs." only names a tool.
+TO_RUN = re.compile(
+    r"(?:^ *|(?<!xample): |\| |'|\b(?:[Rr]un|[Uu]se|or|then|with) (?=kcli \S+ (?!to )\w))kcli ([a-z][\w -]*)"
+)
 
 
 def rejected(lines):
@@ -65,3 +70,52 @@ def test_suggested_commands_in_the_source_code_use_existing_commands_and_options
     lines = {line for source in suggesting for line in lines_in_code(source)}
     assert len(lines) > 100
     assert [wrong for line in sorted(lines) for wrong in mentions.wrong_command_lines(line)] == []
+
+
+def fixed_strings(node):
+    """Yield the strings of a module, without its docstrings and its help."""
+    name = ast.unparse(node.targets[0]) if isinstance(node, ast.Assign) else getattr(node, "arg", None) or ""
+    is_docstring = isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant)
+    if is_docstring or name == "help" or "examples" in name.lower():
+        return
+    if isinstance(node, ast.Constant):
+        yield str(node.value)
+    for child in ast.iter_child_nodes(node):
+        yield from fixed_strings(child)
+
+
+def test_no_fixed_string_suggests_a_command_that_changes_a_cluster():
+    """Pasted, it would change the default cluster. Use `Failure(command=...)`, `suggest_command` or a `Hint`."""
+    sources = {path.relative_to(ROOT / "kcli").as_posix(): path.read_text() for path in (ROOT / "kcli").rglob("*.py")}
+    lines = [
+        (path, words)
+        for path, source in sorted(sources.items())
+        if "kcli " in source
+        for text in fixed_strings(ast.parse(source))
+        for words in map(str.split, TO_RUN.findall(text))
+        if words[0] in NAMES and "--help" not in words
+    ]
+    changing = [
+        f"{path}: {' '.join(words[:2])}"
+        for path, words in lines
+        if (takes_option(words, "--dry-run") or words[0] == "produce") and takes_option(words, "--context")
+    ]
+    with_their_own_address = [
+        "cluster/membership.py: cluster unregister",
+        "cluster/membership.py: reassign drain",
+        "cluster/status_text.py: acls add",
+        "commands/cluster/user.py: acls add",
+        "reassignments/runs/throttles.py: reassign unthrottle",
+    ]
+    # As they stand, these fail or change nothing.
+    incomplete = [
+        "commands/brokers/can_stop.py: reassign set-rf",
+        "commands/doctor/examination.py: doctor --list",
+        "commands/manifest/plan/topicctl.py: reassign place",
+        "commands/reassign_partitions/planning.py: reassign apply",
+        "commands/reassign_partitions/preflight.py: reassign apply",
+        "manifests/kinds/features.py: features downgrade",
+        "manifests/plan/pruning.py: topics delete",
+        "reassignments/runs/decisions/preview.py: reassign apply",
+    ]
+    assert sorted(changing) == sorted(with_their_own_address + incomplete)

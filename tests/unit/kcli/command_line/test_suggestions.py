@@ -21,3 +21,9 @@ def test_suggested_commands_show_the_context_option_instead_of_connection_option
         suggestions.use_cluster("b:1", config)
         assert suggestions.suggest_command("topics", "undo") == f"kcli topics undo {cluster}"
         assert suggestions.cluster_options(private=True) == ("--bootstrap-server", "b:1", "--command-config", config)
+
+
+def test_a_cluster_that_only_a_pipe_has_named_gets_a_placeholder() -> None:
+    with click.Context(click.Command("kcli")):
+        suggestions.store_cluster_options(("--command-config", "/dev/fd/63"), is_typed=False)
+        assert suggestions.suggest_command("topics", "undo") == "kcli topics undo --command-config FILE"

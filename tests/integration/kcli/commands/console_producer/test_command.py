@@ -479,7 +479,8 @@ def test_file_names_after_the_topic_get_advice_about_standard_input(kcli: Kcli) 
 def test_a_json_file_after_the_topic_is_not_split_into_lines(kcli: Kcli) -> None:
     assert kcli("produce t one.json")[1].splitlines()[1:] == [
         "'t' is the value of --topic, which takes only one. "
-        "For one record per JSON document: jq -c . one.json | kcli produce t",
+        "For one record per JSON document: "
+        f"jq -c . one.json | kcli produce t --bootstrap-server {kcli.cluster.bootstrap}",
         "For the whole file as one record: --file one.json",
     ]
 
