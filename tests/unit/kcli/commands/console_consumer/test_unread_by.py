@@ -2,6 +2,7 @@
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.commands.console_consumer.unread_by import HIDDEN_TOPICS, look_up
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
@@ -37,13 +38,16 @@ def test_an_offline_partition_is_an_error_and_keeps_its_offset_for_when_it_retur
 def test_the_backlog_is_complete_if_all_offline_partitions_have_returned(script):
     script("topic events -:1: -:1:\ncommit billing events 0 3\ncommit billing events 1 3")
     backlog = look_up(script.world, "billing", ["events"], ())
-    assert backlog.outcome({("events", 0): range(5)}) == (["events-0 became available in the meantime."], False)
-    assert backlog.outcome({("events", 0): range(5), ("events", 1): range(3)})[1]
+    assert backlog.outcome({TopicPartition("events", 0): range(5)}) == (
+        ["events-0 became available in the meantime."],
+        False,
+    )
+    assert backlog.outcome({TopicPartition("events", 0): range(5), TopicPartition("events", 1): range(3)})[1]
 
 
 def test_a_partition_that_returns_without_the_committed_offset_is_still_an_error(script):
     script("topic events -:1:\ncommit billing events 0 3")
-    lines, is_complete = look_up(script.world, "billing", (), ()).outcome({("events", 0): range(2)})
+    lines, is_complete = look_up(script.world, "billing", (), ()).outcome({TopicPartition("events", 0): range(2)})
     assert ("is beyond the end of events-0" in lines[-1], is_complete) == (True, False)
 
 
