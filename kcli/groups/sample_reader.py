@@ -10,9 +10,9 @@ from kcli.client.model.results import as_broker_error
 from kcli.errors import BrokerError, Unreachable
 
 MAX_CALL_BYTES = 32 << 20  # in memory at a time: 512 samples
-# A broker reads the samples of a request one after another, perhaps from its disk. With this many, a call keeps 50
-# brokers busy.
-SAMPLES_PER_TURN = 10
+# A broker reads the samples of a request one after another, perhaps from its disk. With this many, a call keeps 20
+# brokers busy, and takes as long as on a cluster of that size.
+SAMPLES_PER_TURN = 25
 
 
 class SampleReader:

@@ -71,10 +71,10 @@ def test_large_batches_of_many_partitions_are_fetched_together_as_far_as_memory_
     assert [*map(len, cluster.calls)] == [200, 174, 26]
 
 
-def test_wide_cluster_gets_a_request_for_about_ten_offsets_while_fifty_brokers_read_at_once():
-    cluster = Cluster([*range(300)] * 10, batch([0]))
+def test_wide_cluster_gets_a_request_for_about_25_offsets_while_20_brokers_read_at_once():
+    cluster = Cluster([*range(120)] * 25, batch([0]))
     assert cluster.unread(0, end=1) == 3000 * [UnreadRecords(1, True, 0)]
-    assert [len(set(leaders)) for leaders in cluster.calls] == [52, 52, 52, 52, 52, 44]
+    assert [len(set(leaders)) for leaders in cluster.calls] == [21, 21, 22, 21, 22, 18]
 
 
 def test_dead_leader_that_has_whole_calls_fails_only_its_partitions_and_is_not_awaited_again():
