@@ -324,7 +324,7 @@ class BrokerConnections:
         """
         wait = self._connection.wait
         if wait and not wait.is_over:
-            with Wait(f"a connection to {self._connection.named}"):
+            with Wait(f"a connection to {self._connection.briefly_named}"):
                 wait.until_connected(
                     lambda limit_s: self._connection_to(ANY, self.clock() + min(limit_s, self.call_ms / 1000))
                 )
@@ -334,7 +334,7 @@ class BrokerConnections:
         if connection is None or not connection.is_usable():
             if connection:
                 self._connections.pop(broker).close()
-            peer = self._connection.named if broker == ANY else f"broker {broker}"
+            peer = self._connection.briefly_named if broker == ANY else f"broker {broker}"
             with Wait(f"a connection to {peer}"):
                 connection = self._connections[broker] = (
                     self._open_to_any(deadline) if broker == ANY else self._open_to_broker(broker, deadline)
@@ -461,7 +461,7 @@ class BrokerConnections:
         """Notify the user once that no broker has responded yet: it may be busy, or not be a Kafka broker."""
         if not self._silence_reported:
             self._silence_reported = True
-            message = f"No response from {self._connection.named} yet. Is this the address of a Kafka broker?"
+            message = f"No response from {self._connection.briefly_named} yet. Is this the address of a Kafka broker?"
             print_message(f"{message} Waiting for up to {self.request_ms / 1000:g} s.")
 
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.routes import Address as Address
 from kcli.client.connection.routes import Route, format_address
+from kcli.errors import few_of
 
 if TYPE_CHECKING:
     from kcli.client.connection.broker_wait import BrokerWait
@@ -35,6 +36,11 @@ class Connection(NamedTuple):
     def named(self) -> str:
         """The bootstrap servers in the form host:port,host:port."""
         return ",".join(map(format_address, self.bootstrap))
+
+    @property
+    def briefly_named(self) -> str:
+        """The first bootstrap servers, for a notice: `doctor` uses all brokers as bootstrap servers."""
+        return few_of([*map(format_address, self.bootstrap)], ",")
 
     @property
     def route(self) -> Route:

@@ -167,6 +167,19 @@ def test_long_wait_for_api_versions_prints_a_hint_about_the_address(
     assert errors.startswith(f"No response from 127.0.0.1:{mute.address[1]} yet. Is this the address")
 
 
+def test_hint_about_many_silent_addresses_lists_only_the_first(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr(parallel, "SILENCE_S", 0.01)
+    with (
+        ScriptedBroker({"ApiVersions": SILENCE}) as mute,
+        admin(*7 * [mute], configs=SOON) as kafka,
+        pytest.raises(Unreachable),
+    ):
+        kafka.list_topics()
+    assert f"{mute.address[1]} and 2 more yet." in capsys.readouterr().err
+
+
 def test_a_value_that_is_too_large_for_the_protocol_is_rejected() -> None:
     """Protocol strings are limited to 32,767 bytes, and offsets to 2^63."""
     with ScriptedBroker({"DeleteTopics": HANG_UP}) as broker, admin(broker) as kafka:
