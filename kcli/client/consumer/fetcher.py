@@ -1,8 +1,10 @@
 """A pipelined fetcher: reads partitions from their leaders, and requests the next data before it returns the last.
 
 Single-threaded, like the producer: data is sent and received only within `poll` and the offset lookups. The next
-request to a leader is sent when its last response is returned, so that the broker works while the caller does. Each
-leader needs memory for two responses.
+request to a leader is sent when its last response is returned, so that the broker works while the caller does.
+
+Up to three leaders need memory for two responses each. More leaders share ALL_FETCHES_BYTES, unless the user has set
+fetch.max.bytes. A broker returns its first batch even if that exceeds its share (KIP-74).
 
 The first responses are small, and later ones as large as the link carries in two seconds. So the first records arrive
 soon on a narrow link, and a reader that needs only a few does not pay for more. A slow broker is no narrow link, so the
@@ -19,7 +21,7 @@ Source: KIP-98 (read_committed), KIP-320 (leader epochs), KIP-516.
 """
 
 from collections import Counter, deque
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import groupby
 from typing import NamedTuple
@@ -29,6 +31,7 @@ from kcli.client.consumer.fetch_request import NO_REPLICA, FetchedPartition, Fet
 from kcli.client.consumer.fetched_chunks import BatchRules, ChunkSplitter, CorruptBatches, FetchedChunk
 from kcli.client.consumer.fetched_counts import FetchedCount, Receive, count_partition
 from kcli.client.consumer.offset_lookup import RETRIABLE, FoundOffset, OffsetLookup, OffsetRequests, partition_failure
+from kcli.client.consumer.partition_index import PartitionIndex, PartitionState
 from kcli.client.consumer.truncation import NO_EPOCH, EpochEnd, LogPosition, LogTruncated
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import BY_DURATION, RESETS, TOPIC_IDS
@@ -37,7 +40,7 @@ from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.decoding import FetchedBatch, OldMessageFormat, last_header
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import FOREVER_MS, NEVER, Network
-from kcli.client.pipeline.topology import STALE_METADATA, Topic
+from kcli.client.pipeline.topology import STALE_METADATA
 from kcli.clock import wall_clock_ms
 from kcli.errors import BrokerError, Failure, error_message
 from kcli_protocol.api_keys import ApiKey
@@ -48,6 +51,8 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 FIRST_FETCH_BYTES = 1 << 19  # from all brokers together
 FETCH_TIME_MS = 2_000
+FEW_LEADERS = 3
+ALL_FETCHES_BYTES = FEW_LEADERS * FetchConfig().max_bytes
 
 
 class OffsetOutOfRange(Failure):
@@ -59,70 +64,9 @@ class OffsetOutOfRange(Failure):
         self.offset = offset
 
 
-class _PartitionState:
-    """The fetch state of one partition.
-
-    A negative offset stands for an auto.offset.reset strategy (see RESETS), and must be resolved with ListOffsets.
-    """
-
-    __slots__ = (
-        "end_before_lookup",
-        "epoch_starts",
-        "fetched_epoch",
-        "is_at_end",
-        "leader_epoch",
-        "misses",
-        "next_fetch",
-        "position",
-        "position_epoch",
-        "preferred_replica",
-        "preferred_until_ms",
-        "reported_error",
-        "topic",
-        "topic_partition",
-        "wait_until_ms",
-    )
-
-    def __init__(self, partition: TopicPartition, start: int) -> None:
-        self.topic_partition = partition
-        self.position = start  # after the last returned record
-        self.next_fetch = start  # after the data that has been fetched but not returned
-        self.wait_until_ms = 0.0  # not requested before this time
-        self.is_at_end = False  # whether the last response had no records to offer
-        self.misses = 0  # failures in a row
-        self.reported_error = 0  # the error that has been reported to the user
-        self.preferred_replica = NO_REPLICA  # the replica that the leader suggested, valid until `preferred_until_ms`
-        self.preferred_until_ms = 0.0
-        self.topic: Topic | None = None
-        # The leader epochs of the batches before `position` and before `next_fetch`
-        self.position_epoch = self.fetched_epoch = NO_EPOCH
-        # The last epoch whose leader is known to have the records before `next_fetch`
-        self.leader_epoch = NO_EPOCH
-        # For each epoch, the offset of the first fetch that has ended in it
-        self.epoch_starts: dict[int, int] = {}
-        # For BY_DURATION: where to start if no record is new enough. It is looked up first, so that no record is missed
-        self.end_before_lookup: int | None = None
-
-    def is_valid_for(self, topic: Topic, leader_epoch: int) -> bool:
-        """Return whether fetching can continue without checking the fetch offset for log truncation.
-
-        That is the case if the topic id is unchanged and the leader epoch has not increased.
-        """
-        if topic is not self.topic:
-            if self.topic and self.topic.id != topic.id and ZERO_UUID not in (self.topic.id, topic.id):
-                return False
-            self.topic = topic
-        return self.leader_epoch == NO_EPOCH or leader_epoch <= self.leader_epoch
-
-    @property
-    def fetch_position(self) -> LogPosition:
-        is_exact = self.fetched_epoch != NO_EPOCH
-        return LogPosition(self.next_fetch, self.fetched_epoch if is_exact else self.leader_epoch, is_exact)
-
-
 class _FetchedData(NamedTuple):
     node: int
-    partitions: Sequence[tuple[_PartitionState, FetchedPartition]]
+    partitions: Sequence[tuple[PartitionState, FetchedPartition]]
     size: int
 
 
@@ -135,11 +79,12 @@ class Fetcher:
     def __init__(self, network: Network, config: FetchConfig) -> None:
         self._network = network
         self._config = config
-        self._partitions: dict[TopicPartition, _PartitionState] = {}
+        self._index = PartitionIndex()
+        self._partitions = self._index.states
+        self._routed_version = network.topology.version
         self._responses: deque[_FetchedData] = deque()
         self._in_flight: dict[int, BrokerConnection] = {}  # the connections with a request in flight, by node
-        self._nodes_with_data: set[int] = set()  # nodes with a response that has not been returned
-        self._knows_offsets = False  # no partition needed an offset lookup in the last pass
+        self._busy_nodes: set[int] = set()  # with a request in flight, or a response that has not been returned
         self._offset_requests = OffsetRequests(network, config.committed)
         self._failures: deque[Failure] = deque()
         self.skipped_offsets = Counter[TopicPartition]()  # by auto.offset.reset, since a position was out of range
@@ -151,8 +96,7 @@ class Fetcher:
     def assign(self, starts: Mapping[TopicPartition, int]) -> None:
         """Start reading these partitions as well, each from an offset, EARLIEST, LATEST or BY_DURATION."""
         for partition, start in starts.items():
-            self._partitions[partition] = _PartitionState(partition, start)
-        self._knows_offsets = False
+            self._index.assign(partition, start)
 
     def continue_at(self, partition: TopicPartition, position: LogPosition) -> None:
         """Read a partition from a saved position, which is validated if the partition has a newer leader."""
@@ -164,7 +108,11 @@ class Fetcher:
     def drop(self, partitions: Iterable[TopicPartition]) -> None:
         """Stop reading these partitions."""
         for partition in partitions:
-            self._partitions.pop(partition, None)
+            self._index.drop(partition)
+
+    def take_moved(self) -> list[TopicPartition]:
+        """Return the partitions that were assigned, or whose positions may have changed, since the last call."""
+        return self._index.take_moved()
 
     def position(self, partition: TopicPartition) -> int:
         """The offset after the last returned record; negative while it is not known."""
@@ -245,12 +193,10 @@ class Fetcher:
     def look_up_positions(self) -> None:
         """Look up the start offsets of partitions that have none yet; fetch nothing."""
         now_ms = self._network.now_ms()
-        unknown = {
-            partition: state.next_fetch
-            for partition, state in self._partitions.items()
-            if state.next_fetch < 0 and state.wait_until_ms <= now_ms
-        }
-        self._request_positions(unknown, now_ms)
+        due = self._due(now_ms, can_fetch=lambda node: False)
+        self._request_positions(
+            {state.topic_partition: state.next_fetch for state in due if state.next_fetch < 0}, now_ms
+        )
 
     def _request_positions(self, unknown: Mapping[TopicPartition, int], now_ms: float) -> None:
         times = {
@@ -258,7 +204,7 @@ class Fetcher:
             for partition, start in unknown.items()
         }
         for partition in self._offset_requests.request(times, self._on_positions):
-            self._partitions[partition].wait_until_ms = now_ms + self._network.configs.request_timeout_ms
+            self._index.delay(self._partitions[partition], now_ms + self._network.configs.request_timeout_ms)
 
     def _duration_lookup(self, partition: TopicPartition) -> int:
         """Return the timestamp for a partition's next ListOffsets request with auto.offset.reset=by_duration.
@@ -290,7 +236,7 @@ class Fetcher:
             for state, data in self._next_response():
                 splitter = ChunkSplitter(data, state.position, rules)
                 chunks += splitter.split()
-                state.position = splitter.position
+                self._index.set_position(state, splitter.position)
                 if splitter.epoch is not None:
                     state.position_epoch = splitter.epoch
         return chunks, ready
@@ -313,9 +259,10 @@ class Fetcher:
             sizes: dict[str, int] = {}
             for state, data in self._next_response():
                 remaining = enough - records
-                count, state.position = count_partition(
+                count, position = count_partition(
                     data, state.position, remaining, committed=committed, check=check, receive=receive
                 )
+                self._index.set_position(state, position)
                 records = records + count.records
                 size = size + count.bytes
                 batches = batches + count.batches
@@ -345,53 +292,51 @@ class Fetcher:
         self._send_requests()
         ready: set[int] = set()
         if not self._responses:
-            now_ms = self._network.now_ms()
-            waits_ms = [
-                state.wait_until_ms - now_ms for state in self._partitions.values() if state.wait_until_ms > now_ms
-            ]
-            ready = self._network.poll(min([timeout_ms, *waits_ms]))
+            delay_ms = max(self._index.next_delay_end_ms - self._network.now_ms(), 0)
+            ready = self._network.poll(min(timeout_ms, delay_ms))
             if not self._responses:
                 self._send_requests()
         self._raise_failure()
         return ready
 
-    def _next_response(self) -> Iterator[tuple[_PartitionState, FetchedPartition]]:
+    def _next_response(self) -> Iterator[tuple[PartitionState, FetchedPartition]]:
         """Take the oldest buffered Fetch response, and yield the data of its partitions that are still assigned."""
         response = self._responses.popleft()
-        self._nodes_with_data.discard(response.node)
+        self._busy_nodes.discard(response.node)
         self._send_requests()
         self._network.flush()  # the broker prepares the next response while this one is read
         for state, data in response.partitions:
             if self._partitions.get(state.topic_partition) is state:
                 # Partitions with data come last in the next request, so that each is first at some time: brokers return
                 # a large batch completely only for the first partition.
-                self._partitions[state.topic_partition] = self._partitions.pop(state.topic_partition)
+                self._index.put_last(state)
                 yield state, data
 
     def _raise_failure(self) -> None:
         if self._failures:
             raise self._failures.popleft()
 
+    def _due(self, now_ms: float, can_fetch: Callable[[int], object]) -> list[PartitionState]:
+        if self._routed_version != self._network.topology.version:
+            self._routed_version = self._network.topology.version
+            self._index.reroute_all()
+        return self._index.due(now_ms, self._busy_nodes, can_fetch, self._offset_requests.is_ready)
+
     def _send_requests(self) -> None:
         """Send a request to every idle leader with partitions to read."""
         now_ms = self._network.now_ms()
         topology = self._network.topology
-        if self._knows_offsets and self._in_flight.keys() >= topology.nodes.keys() and topology.nodes:
-            return  # a large response takes many polls, and there may be thousands of partitions
-        self._knows_offsets = True
         unknown: dict[TopicPartition, int] = {}
-        unconfirmed: list[_PartitionState] = []
+        unconfirmed: list[PartitionState] = []
         positions_by_node: dict[int, list[FetchPosition]] = {}
-        for partition, state in self._partitions.items():
-            if state.next_fetch < 0:
-                self._knows_offsets = False
-            if state.wait_until_ms > now_ms:
-                continue
+        for state in self._due(now_ms, self._network.connection_to):
+            partition = state.topic_partition
             leader = topology.leader(*partition)
             if leader is None:
                 self._network.refresh_metadata()
                 self._back_off(state)
             elif state.next_fetch < 0:
+                self._index.await_lookup(state, leader.node)
                 unknown[partition] = state.next_fetch
             elif not state.is_valid_for(topic := topology.topics[partition.topic].topic, leader.epoch):
                 unconfirmed.append(state)
@@ -401,7 +346,8 @@ class Fetcher:
                     if state.preferred_replica == NO_REPLICA
                     else self._node_to_fetch_from(state, leader.node, now_ms)
                 )
-                if node not in self._in_flight and node not in self._nodes_with_data:
+                self._index.await_fetch(state, node)
+                if node not in self._busy_nodes:
                     position = FetchPosition(topic, partition.partition, leader.epoch, state.next_fetch)
                     positions_by_node.setdefault(node, []).append(position)
         for node, positions in positions_by_node.items():
@@ -411,7 +357,7 @@ class Fetcher:
         if unconfirmed:
             self._validate_positions(unconfirmed, now_ms)
 
-    def _validate_positions(self, states: Sequence[_PartitionState], now_ms: float) -> None:
+    def _validate_positions(self, states: Sequence[PartitionState], now_ms: float) -> None:
         """Check with OffsetForLeaderEpoch that new leaders have the records that were already fetched."""
         pending = {}
         for state in states:
@@ -421,15 +367,15 @@ class Fetcher:
                 self._reset_after_truncation(state, EARLIEST, Failure(f"Topic {name} was deleted and created again."))
             else:
                 pending[state.topic_partition] = state, state.fetch_position, view.leaders[partition].epoch
-                state.wait_until_ms = now_ms + self._network.configs.request_timeout_ms
+                self._index.delay(state, now_ms + self._network.configs.request_timeout_ms)
         positions = {tp: position for tp, (_, position, _) in pending.items()}
         requested = truncation.request_epoch_ends(self._network, positions, partial(self._on_epoch_ends, pending))
         for tp in pending.keys() - requested:
-            pending[tp][0].wait_until_ms = 0
+            self._index.reroute(pending[tp][0])
 
     def _on_epoch_ends(
         self,
-        pending: Mapping[TopicPartition, tuple[_PartitionState, LogPosition, int]],
+        pending: Mapping[TopicPartition, tuple[PartitionState, LogPosition, int]],
         ends: Mapping[TopicPartition, EpochEnd],
     ) -> None:
         """Handle OffsetForLeaderEpoch responses, and reset the positions of truncated partitions.
@@ -438,7 +384,7 @@ class Fetcher:
         """
         for partition, end in ends.items():
             state, position, leader_epoch = pending[partition]
-            state.wait_until_ms = 0
+            self._index.reroute(state)
             if self._partitions.get(partition) is not state or state.next_fetch != position.offset:
                 continue
             if end.error:
@@ -453,7 +399,7 @@ class Fetcher:
                 state.leader_epoch = leader_epoch
                 state.preferred_replica = NO_REPLICA
 
-    def _reset_after_truncation(self, state: _PartitionState, start: int, reason: Failure) -> None:
+    def _reset_after_truncation(self, state: PartitionState, start: int, reason: Failure) -> None:
         """Discard the data fetched from a truncated or recreated log, and continue at `start`.
 
         Fails without a reset policy.
@@ -466,7 +412,7 @@ class Fetcher:
         self._network.notice(f"{reason.message} Reading of {state.topic_partition} continues at {where}.")
         self.assign({state.topic_partition: start})
 
-    def _node_to_fetch_from(self, state: _PartitionState, leader: int, now_ms: float) -> int:
+    def _node_to_fetch_from(self, state: PartitionState, leader: int, now_ms: float) -> int:
         """The preferred replica of a partition if it can be reached, or else the leader."""
         if now_ms >= state.preferred_until_ms or state.preferred_replica not in self._network.topology.nodes:
             state.preferred_replica = NO_REPLICA
@@ -482,7 +428,7 @@ class Fetcher:
             state = self._partitions.get(partition)
             if state is None or state.next_fetch >= 0:
                 continue
-            state.wait_until_ms = 0
+            self._index.reroute(state)
             if offset.error in RETRIABLE:
                 self._back_off(state)
             elif offset.error:
@@ -495,16 +441,17 @@ class Fetcher:
                 )
                 if 0 <= state.position < start:
                     self.skipped_offsets[partition] += start - state.position
-                state.next_fetch = state.position = start
+                state.next_fetch = start
+                self._index.set_position(state, start)
                 state.misses = 0
                 state.end_before_lookup = None
 
-    def _back_off(self, state: _PartitionState) -> None:
+    def _back_off(self, state: PartitionState) -> None:
         """Delay the partition's next request with exponential backoff."""
         configs = self._network.configs
         wait_ms = min(configs.retry_backoff_ms << min(state.misses, 20), configs.retry_backoff_max_ms)
         state.misses += 1
-        state.wait_until_ms = self._network.now_ms() + wait_ms
+        self._index.delay(state, self._network.now_ms() + wait_ms)
 
     def _send_fetch(self, node: int, positions: Sequence[FetchPosition], now_ms: float) -> None:
         connection = self._network.connection_to(node)
@@ -521,12 +468,17 @@ class Fetcher:
         )
         rack = "" if replica_is_unreachable else configs.rack
         max_bytes = self._max_bytes()
+        if configs.starts_small and self._network.brokers_in_use > FEW_LEADERS:
+            connection.kept_buffers = 1
         limits = FetchLimits(configs.max_wait_ms, configs.min_bytes, max_bytes, configs.partition_bytes, rack)
         self._in_flight[node] = connection
+        self._busy_nodes.add(node)
 
         def on_response(response: FetchResponse | None) -> None:
             del self._in_flight[node]
+            self._busy_nodes.remove(node)
             if response is None:
+                self._index.reroute_all()  # the leader replaces an unreachable replica
                 return
             if self._network.meter:
                 self._network.meter.add(CLIENT, "fetch throttle", response.throttle_time_ms)
@@ -560,7 +512,9 @@ class Fetcher:
         if not configs.starts_small:
             return configs.max_bytes
         first_bytes = FIRST_FETCH_BYTES // max(len(self._network.topology.nodes), 1)
-        return min(max(first_bytes, self._network.fetch_bytes, configs.min_bytes), configs.max_bytes)
+        # Idle connections count too, because they keep their buffers.
+        grown_bytes = min(self._network.fetch_bytes, ALL_FETCHES_BYTES // max(self._network.brokers_in_use, 1))
+        return min(max(first_bytes, grown_bytes, configs.min_bytes), configs.max_bytes)
 
     def _on_fetched(
         self, node: int, partitions: Iterable[FetchedPartition], requested: Mapping[TopicPartition, FetchPosition]
@@ -592,6 +546,9 @@ class Fetcher:
                 preferred_ms = max(configs.metadata_age_ms, configs.retry_backoff_max_ms)
                 state.preferred_replica = data.preferred_replica
                 state.preferred_until_ms = self._network.now_ms() + preferred_ms
+                self._index.reroute(state)
+            if not data.records:
+                continue
             try:
                 last = last_header(data.records)
             except OldMessageFormat:
@@ -605,21 +562,21 @@ class Fetcher:
                 with_data.append((state, data))
         if with_data:
             self._responses.append(_FetchedData(node, with_data, sum(len(data.records) for _, data in with_data)))
-            self._nodes_with_data.add(node)
+            self._busy_nodes.add(node)
 
-    def _leave_replica(self, state: _PartitionState) -> None:
+    def _leave_replica(self, state: PartitionState) -> None:
         """Return to the leader, because the preferred replica lacks the data or is no longer a replica."""
         state.preferred_replica = NO_REPLICA
         self._network.refresh_metadata()
         self._back_off(state)
 
-    def _on_error(self, state: _PartitionState, error: int) -> None:
+    def _on_error(self, state: PartitionState, error: int) -> None:
         if error == ErrorCode.OFFSET_OUT_OF_RANGE and self._config.reset in RESETS:
             message = f"Offset {state.next_fetch} of {state.topic_partition} is out of range"
             start = "start of the duration" if self._config.reset == "by_duration" else f"{self._config.reset} offset"
             self._network.notice(f"{message}; continuing at the {start}")
             state.next_fetch = RESETS[self._config.reset]
-            self._knows_offsets = False
+            self._index.reroute(state)
             state.leader_epoch = state.fetched_epoch = NO_EPOCH
         elif error == ErrorCode.OFFSET_OUT_OF_RANGE:
             self._failures.append(OffsetOutOfRange(state.topic_partition, state.next_fetch))

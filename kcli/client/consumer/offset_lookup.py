@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.network import Network
-from kcli.client.pipeline.topology import STALE_METADATA
+from kcli.client.pipeline.topology import NO_LEADER, STALE_METADATA
 from kcli.errors import BrokerError, Failure, error_message
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
@@ -63,6 +63,10 @@ class OffsetRequests:
         self._network = network
         self._committed = committed
         self._nodes_in_flight: set[int] = set()
+
+    def is_ready(self, node: int) -> bool:
+        """Return whether a leader can get a request now. If it has no connection, one is opened."""
+        return node not in self._nodes_in_flight and self._network.connection_to(node) is not None
 
     def request(
         self, times: Mapping[TopicPartition, int], on_offsets: Callable[[Mapping[TopicPartition, FoundOffset]], None]
@@ -137,6 +141,8 @@ class OffsetLookup:
         self.found: dict[TopicPartition, FoundOffset] = {}
         self._failure: Failure | None = None
         self._retry_at_ms: dict[TopicPartition, float] = {}
+        self._by_leader: dict[int, list[TopicPartition]] = {}  # has at least the missing partitions
+        self._routed_version: int | None = None
 
     def request_missing(self) -> float:
         """Send ListOffsets for the partitions whose offset is still unknown; return the ms until the next retry.
@@ -147,13 +153,30 @@ class OffsetLookup:
             raise self._failure
         now_ms = self._network.now_ms()
         due_times = {
-            partition: time_ms
-            for partition, time_ms in self.missing.items()
+            partition: self.missing[partition]
+            for partition in self._missing_at_ready_leaders()
             if self._retry_at_ms.get(partition, 0) <= now_ms
         }
         requested = self._requests.request(due_times, self._on_offsets) if due_times else []
         self._retry_at_ms |= dict.fromkeys(requested, now_ms + self._network.configs.retry_backoff_ms)
         return float(self._network.configs.retry_backoff_ms)
+
+    def _missing_at_ready_leaders(self) -> list[TopicPartition]:
+        """Also returns the partitions without a leader, for which a request refreshes the metadata."""
+        topology = self._network.topology
+        if self._routed_version != topology.version:
+            self._routed_version = topology.version
+            self._by_leader = {}
+            for partition in self.missing:
+                leader = topology.leader(*partition)
+                self._by_leader.setdefault(leader.node if leader else NO_LEADER, []).append(partition)
+        ready: list[TopicPartition] = []
+        for node, partitions in [*self._by_leader.items()]:
+            if self.missing.keys().isdisjoint(partitions):
+                del self._by_leader[node]
+            elif node == NO_LEADER or self._requests.is_ready(node):
+                ready += [partition for partition in partitions if partition in self.missing]
+        return ready
 
     def _on_offsets(self, offsets: Mapping[TopicPartition, FoundOffset]) -> None:
         for partition, offset in offsets.items():

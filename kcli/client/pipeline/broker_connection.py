@@ -117,6 +117,7 @@ class BrokerConnection:
         self._staged_bytes = 0  # bytes in staging
         self._large_frame: memoryview | None = None  # a frame that is too large for the staging buffer
         self._frame_buffers: list[bytearray] = []  # buffers of such frames, for reuse
+        self.kept_buffers = 2  # one for the response that the caller reads, and one for the next
         self._large_frame_bytes = 0
         self._low_water_bytes = 1
         self.received_ms = now_ms()  # when data last arrived; set by the owner
@@ -454,13 +455,13 @@ class BrokerConnection:
         for buffer in self._frame_buffers:
             if len(buffer) >= size:
                 try:
-                    buffer.append(0)  # fails while there are views
+                    buffer.pop()  # fails while there are views
                 except BufferError:
                     continue
-                buffer.pop()
+                buffer.append(0)
                 return memoryview(buffer)[:size]
         new_buffer = bytearray(size + size // 8)
-        self._frame_buffers = [*self._frame_buffers[-1:], new_buffer]
+        self._frame_buffers = [*self._frame_buffers, new_buffer][-self.kept_buffers :]
         return memoryview(new_buffer)[:size]
 
     def _deliver(self, responses: Sequence[memoryview]) -> None:

@@ -234,6 +234,11 @@ class Network:
         return len(self._connections)
 
     @property
+    def brokers_in_use(self) -> int:
+        """About how many brokers are connected, or being connected to: a coordinator may count twice."""
+        return min(len(self._connections) + len(self._opening), len(self.topology.nodes))
+
+    @property
     def in_flight(self) -> int:
         """How many requests to all brokers wait for their responses."""
         return sum(connection.in_flight for connection in self._connections.values())
@@ -411,7 +416,7 @@ class Network:
         """Close all connections and start again from the bootstrap servers, since the metadata is wrong (KIP-1102)."""
         self._metadata_is_stale = True
         if self.configs.rebootstrap:
-            self.topology.nodes = {}
+            self.topology.forget_nodes()
             for connection in list(self._connections.values()):
                 self._lose_connection(connection, message)
 

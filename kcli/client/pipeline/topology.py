@@ -51,6 +51,11 @@ class Topology:
         self.nodes: Mapping[int, Address] = {}
         self.racks: Mapping[int, str | None] = {}  # by node
         self.topics: dict[str, TopicView] = {}
+        self.version = 0  # grows whenever a leader may have changed
+
+    def forget_nodes(self) -> None:
+        self.nodes = {}
+        self.version += 1
 
     def update(self, metadata: MetadataResponse, *, whole: bool) -> None:
         """Update the known brokers and topics from a Metadata response.
@@ -61,6 +66,7 @@ class Topology:
         self.nodes = {broker.node_id: (broker.host, broker.port) for broker in metadata.brokers}
         views = {topic.name: self._view(topic.name, topic) for topic in metadata.topics if topic.name is not None}
         self.topics = views if whole else self.topics | views
+        self.version += 1
 
     def leader(self, topic: str, partition: int) -> Leader | None:
         """The leader of a partition; None if it is unknown or there is none."""

@@ -14,14 +14,18 @@ class Backlog:
         self._member = member
         self._fetcher = fetcher
         self._lookups: dict[TopicPartition, OffsetLookup] = {}
+        self._incomplete: list[OffsetLookup] = []
+        self._maybe_unread: list[TopicPartition] = []
 
     def look_up_ends(self) -> float:
         """Request the end offsets that are still unknown; return when to call this again, in ms. Raises Failure."""
-        if new_partitions := self._member.seen - self._lookups.keys():
+        if len(self._member.seen) > len(self._lookups):
+            new_partitions = self._member.seen - self._lookups.keys()
             lookup = self._fetcher.start_lookup(dict.fromkeys(new_partitions, LATEST))
             self._lookups |= dict.fromkeys(new_partitions, lookup)
-        incomplete = dict.fromkeys(lookup for lookup in self._lookups.values() if lookup.missing)
-        return min((lookup.request_missing() for lookup in incomplete), default=FOREVER_MS)
+            self._incomplete.append(lookup)
+        self._incomplete = [lookup for lookup in self._incomplete if lookup.missing]
+        return min((lookup.request_missing() for lookup in self._incomplete), default=FOREVER_MS)
 
     def limit(self, chunk: FetchedChunk) -> None:
         """Trim `chunk` to the partition's end offset for --until latest.
@@ -36,8 +40,19 @@ class Backlog:
 
     def unread(self) -> set[TopicPartition]:
         """Return the assigned partitions that have not yet been printed up to their end offset."""
-        ends = {partition: self._end(partition) for partition in self._member.assignment}
-        return {partition for partition, end in ends.items() if end is None or self._member.position(partition) < end}
+        return set(filter(self._is_unread, self._member.assignment))
+
+    def any_unread(self) -> TopicPartition | None:
+        """Return one of the `unread` partitions. All are checked only when those of the last check have been read."""
+        while self._maybe_unread and not self._is_unread(self._maybe_unread[-1]):
+            self._maybe_unread.pop()
+        if not self._maybe_unread:
+            self._maybe_unread = [*self.unread()]
+        return self._maybe_unread[-1] if self._maybe_unread else None
+
+    def _is_unread(self, partition: TopicPartition) -> bool:
+        end = self._end(partition)
+        return partition in self._member.assignment and (end is None or self._member.position(partition) < end)
 
     def _end(self, partition: TopicPartition) -> int | None:
         lookup = self._lookups.get(partition)

@@ -144,8 +144,9 @@ class MemberReader(TaskReader):
         if self._stable_since_ms is None:
             self._stable_since_ms = self._now_ms()
         stable_ms = self._now_ms() - self._stable_since_ms
-        if unread := backlog.unread():
-            if stable_ms >= LEADER_TIMEOUT_MS and unread.issubset(self._leaderless.current()):
+        if partition := backlog.any_unread():
+            is_stuck = stable_ms >= LEADER_TIMEOUT_MS and self._network.topology.leader(*partition) is None
+            if is_stuck and backlog.unread().issubset(self._leaderless.current()):
                 self._leaderless.raise_if_unread()
             return False
         if not (others := member.selected_partitions() - member.assignment):

@@ -4,6 +4,8 @@ Offset arithmetic is not enough: transaction markers take up offsets, and compac
 backwards from the end, in growing windows, until there are enough records. The records themselves are not decoded.
 """
 
+from collections.abc import Iterable, KeysView
+
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.model import TopicPartition
@@ -39,8 +41,8 @@ class LastRecords:
         self.steps = 0  # the chunks and windows that have been counted
 
     @property
-    def counting(self) -> set[TopicPartition]:
-        return set(self._windows)
+    def counting(self) -> KeysView[TopicPartition]:
+        return self._windows.keys()
 
     def start(self, partition: TopicPartition, first: int, end: int) -> int:
         """Start counting the records of a partition from `first` up to `end`; return the offset to read from."""
@@ -69,10 +71,11 @@ class LastRecords:
                 window.batches.append((batch.start, batch.count))
         return False
 
-    def advance(self, fetcher: Fetcher) -> None:
-        """For each partition whose window is fully read, fetch an earlier window, or seek to its last N records."""
-        for partition, window in list(self._windows.items()):
-            if fetcher.position(partition) < window.end:
+    def advance(self, fetcher: Fetcher, moved: Iterable[TopicPartition]) -> None:
+        """For each moved partition whose window is read, fetch an earlier window, or seek to its last N records."""
+        for partition in moved:
+            window = self._windows.get(partition)
+            if window is None or fetcher.position(partition) < window.end:
                 continue
             self.steps += 1
             batches = window.batches + window.later_batches

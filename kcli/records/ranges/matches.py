@@ -75,9 +75,7 @@ class MatchSearch:
         while unfinished:
             for batch in reader.poll(1000 * PAUSE_INTERVAL_S):
                 unfinished[batch.topic_partition].add(batch, self._matching(batch))
-            for partition in [
-                partition for partition, piece in unfinished.items() if reader.position(partition) >= piece.offsets.end
-            ]:
+            for partition in reader.just_finished:
                 unfinished.pop(partition).hand_over(self.merge)
             if time.monotonic() >= due_s:
                 yield None

@@ -4,6 +4,8 @@ Each partition is read piece by piece from one end. A match is released once no 
 match, assuming that timestamps ascend within each partition.
 """
 
+import heapq
+import math
 from collections import deque
 from collections.abc import Iterable, Sequence
 from typing import Generic, NamedTuple, TypeVar
@@ -81,10 +83,23 @@ class Merge(Generic[Item]):
     def take(self, count: int) -> list[Item]:
         """Remove and return up to `count` matches whose place in time order is final."""
         items: list[Item] = []
-        while len(items) < count and (first := self._first_with_match()):
-            if self._blocking(first.matches[0].time_ms):
-                break
-            items.append(first.matches.popleft().item)
+        partitions = [*self._partitions.values()]
+        # The first match of each partition. With equal times, the earlier partition comes first.
+        heads = [
+            (self._rank(partition.matches[0].time_ms), index)
+            for index, partition in enumerate(partitions)
+            if partition.matches
+        ]
+        heapq.heapify(heads)
+        horizon = min(map(self._horizon, partitions), default=math.inf)
+        while len(items) < count and heads and heads[0][0] <= horizon:
+            _, index = heapq.heappop(heads)
+            matches = partitions[index].matches
+            items.append(matches.popleft().item)
+            if matches:
+                heapq.heappush(heads, (self._rank(matches[0].time_ms), index))
+            else:
+                horizon = min(horizon, self._horizon(partitions[index]))
         return items
 
     def remaining(self) -> list[OffsetRange]:
@@ -123,9 +138,11 @@ class Merge(Generic[Item]):
 
         With None, return every partition that has unread offsets and no buffered match.
         """
-        return [
-            partition
-            for partition in self._partitions.values()
-            if not partition.matches and partition.unread.length > 0
-            if time_ms is None or partition.reached_ms is None or self._rank(partition.reached_ms) < self._rank(time_ms)
-        ]
+        rank = math.inf if time_ms is None else self._rank(time_ms)
+        return [partition for partition in self._partitions.values() if self._horizon(partition) < rank]
+
+    def _horizon(self, partition: _Partition[Item]) -> float:
+        """Return the rank beyond which no match can be returned until this partition has been read further."""
+        if partition.matches or partition.unread.length <= 0:
+            return math.inf
+        return -math.inf if partition.reached_ms is None else self._rank(partition.reached_ms)

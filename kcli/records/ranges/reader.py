@@ -67,6 +67,7 @@ class RangeReader:
         self._paused_until_ms = self._waited_ms = 0.0
         self._is_stopped = False
         self.deleted: list[OffsetRange] = []
+        self.just_finished: list[TopicPartition] = []  # the partitions whose ends the last poll has reached
         for offset_range in ranges:
             self.add(offset_range)
         for partition, position in (after or {}).items():
@@ -128,6 +129,7 @@ class RangeReader:
         """
         network = self._network
         start_ms = self._network.now_ms()
+        self.just_finished = []
         if start_ms < self._paused_until_ms:
             network.poll(min(timeout_ms, self._paused_until_ms - start_ms))
             return []
@@ -165,26 +167,21 @@ class RangeReader:
 
         Return whether any position moved.
         """
-        positions = {partition: self._fetcher.position(partition) for partition in self._unfinished}
-        if positions == self._unfinished:
-            return False
-        for partition, position in positions.items():
-            if (
-                position != self._unfinished[partition]
-                and (epoch := self._fetcher.position_epoch(partition)) != NO_EPOCH
-            ):
+        fetcher = self._fetcher
+        moved = [
+            partition
+            for partition in fetcher.take_moved()
+            if fetcher.position(partition) != self._unfinished[partition]
+        ]
+        for partition in moved:
+            position = self._unfinished[partition] = fetcher.position(partition)
+            if (epoch := fetcher.position_epoch(partition)) != NO_EPOCH:
                 self._log_positions[partition] = LogPosition(position, epoch, is_exact=True)
-        if not self._follow:
-            self._fetcher.drop(
-                partition for partition, position in positions.items() if position >= self._ranges[partition].end
-            )
-            positions = {
-                partition: position
-                for partition, position in positions.items()
-                if position < self._ranges[partition].end
-            }
-        self._unfinished = positions
-        return True
+            if not self._follow and position >= self._ranges[partition].end:
+                del self._unfinished[partition]
+                self.just_finished.append(partition)
+        fetcher.drop(self.just_finished)
+        return bool(moved)
 
     def _skip_deleted(self, failure: OffsetOutOfRange) -> None:
         """Skip deleted records, continuing at the log start offset.

@@ -304,9 +304,11 @@ class RangeSource:
                     batch = next(chunk.batches())
                     starts[partition] = min(max(batch.start, batch.head.base_offset), pending.pop(partition).end)
                     fetcher.drop([partition])
-            last_records.advance(fetcher)
-            for partition in pending.keys() - last_records.counting:
-                if fetcher.position(partition) >= pending[partition].end:  # the range has no records
+            moved = fetcher.take_moved()
+            last_records.advance(fetcher, moved)
+            for partition in moved:
+                is_counted = partition not in last_records.counting
+                if is_counted and fetcher.position(partition) >= pending[partition].end:  # the range has no records
                     del pending[partition]
                     fetcher.drop([partition])
             if chunks:

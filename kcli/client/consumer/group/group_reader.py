@@ -83,7 +83,7 @@ class GroupReader:
         self._member: ClassicMember | None = None  # None: there is no metadata yet
         self._requests: CoordinatorRequests
         self._positions = ReadPositions()
-        self._assigned: set[TopicPartition] = set()  # the partitions of the member
+        self._assigned: frozenset[TopicPartition] = frozenset()  # the partitions of the member
         self._stopped: set[TopicPartition] = set()  # assigned partitions that will be revoked
         self._losing_since: float | None = None
         self.seen: set[TopicPartition] = set()  # all partitions that the member has ever been assigned
@@ -105,7 +105,7 @@ class GroupReader:
 
     @property
     def assignment(self) -> frozenset[TopicPartition]:
-        return frozenset(self._assigned)
+        return self._assigned
 
     @property
     def is_stable(self) -> bool:
@@ -346,7 +346,7 @@ class GroupReader:
                 case StartReading(starts):
                     self.rejection = None
                     self._fetcher.assign(starts)
-                    self._assigned |= starts.keys()
+                    self._assigned = self._assigned.union(starts)
                     self.seen.update(starts)
                     self.resumed = self.resumed or any(offset > 0 for offset in starts.values())
                     self._listener.assigned(starts.keys())
@@ -372,7 +372,7 @@ class GroupReader:
                 case _:
                     self._requests.send(effect)
         if self._member and self._member.has_left and self._assigned:
-            self._revoke(frozenset(self._assigned))
+            self._revoke(self._assigned)
 
     def _report_join_delay(self, reason: str) -> None:
         self.rejection = f"The group {self._configs.group} cannot start yet: {reason}"
