@@ -171,7 +171,7 @@ class _GroupRun(VerifiableRun, GroupListener):
         while not self._is_finished:
             stop.check()
             member.poll(FOREVER_MS)
-            while not self._is_finished and (records := member.next_records()):
+            for records in member.with_heartbeats(iter(member.next_records, [])):
                 stop.check()
                 next_offsets = self._report(records)
                 self.busy = next_offsets.keys()
@@ -183,6 +183,8 @@ class _GroupRun(VerifiableRun, GroupListener):
                     self.busy = ()
                 if self._commits:
                     member.commit(COMMIT_MS)
+                if self._is_finished:
+                    break
             self.write_lines(stop, member.keep_membership)
 
     def _leave(self) -> None:

@@ -17,7 +17,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline import decoding
 from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.client.pipeline.encoding import Batch
-from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.network import Network, TooManyConnections
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals, write_all
 from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
@@ -141,6 +141,8 @@ class _ProducerRun:
                     self._send(producer, network)
             except Stopped as stopped:
                 code = stopped.exit_code
+            except TooManyConnections:
+                raise  # waiting for the last records would only repeat it
             except Failure as failure:
                 print_message(suggestions.failure_text(failure))
                 code = FAILED

@@ -171,7 +171,7 @@ class _ShareRun(VerifiableRun):
             renewed = self._renewed
             self._renewed = []
             if delivered := renewed or reader.poll(POLL_MS):
-                self._report(delivered)
+                self._report(reader, delivered)
             self.write_lines(stop, reader.keep_membership)
             if delivered and self._mode != AUTO:
                 self._acknowledge(reader, delivered)
@@ -186,13 +186,13 @@ class _ShareRun(VerifiableRun):
         if self._reader:
             self._reader.close()
 
-    def _report(self, delivered: Sequence[DeliveredRecords]) -> None:
+    def _report(self, reader: ShareReader, delivered: Sequence[DeliveredRecords]) -> None:
         offsets: dict[TopicPartition, list[int]] = {}
         for batch in delivered:
             offsets.setdefault(batch.topic_partition, []).extend(record.offset for record in batch.records)
             if self._verbose:
                 time_ms = wall_clock_ms()
-                for record in batch.records:
+                for record in reader.with_heartbeats(batch.records):
                     self.add_lines(
                         render.record(time_ms, record.key, record.value, batch.topic_partition, record.offset)
                     )

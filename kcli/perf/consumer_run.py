@@ -95,7 +95,12 @@ class _Consumer:
         receive = count_timestamps if self._task.measures_end_to_end else record_bytes
         enough = -(-missing_records // POLL_RECORDS) * POLL_RECORDS
         fetcher = self._fetcher
-        count, _ = fetcher.count_records(self._discover(wait_ms), enough, None if self._task.count_only else receive)
+        count, _ = fetcher.count_records(
+            self._discover(wait_ms),
+            enough,
+            None if self._task.count_only else receive,
+            self._source.with_heartbeats if isinstance(self._source, GroupReader) else iter,
+        )
         self.batches += count.batches
         return Poll(
             count.records, count.bytes, timestamps, count.encoded_bytes, fetcher.held_bytes, fetcher.first_byte_ms

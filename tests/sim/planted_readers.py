@@ -42,8 +42,8 @@ READER_BUGS = (
         "the-rest-of-a-chunk-is-printed",
         "reader",
         "kcli/commands/console_consumer/group_printer.py",
-        "if batch.topic_partition not in self._given_up:",
-        "if True:",
+        "self._given_up.update(partitions)",
+        "pass",
         "a member prints records of a partition that it gave up while its output was blocked",
     ),
     (

@@ -64,6 +64,9 @@ class OffsetOutOfRange(Failure):
         self.offset = offset
 
 
+_Fetched = Iterator[tuple[PartitionState, FetchedPartition]]
+
+
 class _FetchedData(NamedTuple):
     node: int
     partitions: Sequence[tuple[PartitionState, FetchedPartition]]
@@ -242,11 +245,16 @@ class Fetcher:
         return chunks, ready
 
     def count_records(
-        self, timeout_ms: float, enough: int, receive: Receive | None = None
+        self,
+        timeout_ms: float,
+        enough: int,
+        receive: Receive | None = None,
+        with_heartbeats: Callable[[_Fetched], _Fetched] = iter,
     ) -> tuple[FetchedCount, set[int]]:
         """Wait for fetched data and count its records, stopping after the batch in which the count reaches `enough`.
 
-        receive  a callback for every record; None: records are counted without being decoded into objects
+        receive          a callback for every record; None: records are counted without being decoded into objects
+        with_heartbeats  wraps the loop over a response: see `GroupReader.with_heartbeats`
         """
         if self._network.meter:
             self._network.meter.repeated("poll")
@@ -257,7 +265,7 @@ class Fetcher:
         meter = self._network.meter
         while self._responses and not batches:
             sizes: dict[str, int] = {}
-            for state, data in self._next_response():
+            for state, data in with_heartbeats(self._next_response()):
                 remaining = enough - records
                 count, position = count_partition(
                     data, state.position, remaining, committed=committed, check=check, receive=receive
@@ -299,7 +307,7 @@ class Fetcher:
         self._raise_failure()
         return ready
 
-    def _next_response(self) -> Iterator[tuple[PartitionState, FetchedPartition]]:
+    def _next_response(self) -> _Fetched:
         """Take the oldest buffered Fetch response, and yield the data of its partitions that are still assigned."""
         response = self._responses.popleft()
         self._busy_nodes.discard(response.node)

@@ -16,7 +16,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from types import TracebackType
-from typing import Self
+from typing import Self, TypeVar
 
 from kcli.client.connection import Address, Connection
 from kcli.client.connection.broker_wait import is_unknown_host
@@ -46,6 +46,7 @@ LARGEST = (1 << 31) - 1
 FOREVER_MS = 3_600_000.0
 NEVER = float("inf")
 IDLE_MS = 60_000.0  # after this time without data a connection counts as idle, whatever was requested last
+BUSY_MS = 100.0  # how long a member of a group works on fetched records without a poll
 QUIET_MS = 1_000.0  # after this time without a poll, check for closed connections first
 AUTHENTICATION_MS = 3_000.0  # how long authentication may take on a busy machine
 RETURN_MS = 10_000.0  # how long to retry if brokers close the first connection: a broker takes this long to start
@@ -73,6 +74,7 @@ def _scope(node: int) -> str:
     return f"node-id=node-{node if node > COORDINATOR else LARGEST - (COORDINATOR - node)}"
 
 
+Item = TypeVar("Item")
 Place = tuple[int, Address]  # a node, and its address in the metadata
 
 
@@ -300,6 +302,13 @@ class Network:
         self._request_metadata()
         self.flush()
         return ready
+
+    def with_polls(self, items: Iterable[Item], poll: Callable[[], None]) -> Iterator[Item]:
+        """Yield the items of a long loop. After an item, call `poll` if this network was not polled for BUSY_MS."""
+        for item in items:
+            yield item
+            if self._clock() * 1000 >= self.polled_ms + BUSY_MS:
+                poll()
 
     def receive(self) -> bool:
         """Process the broker responses that have already arrived, and return whether there were any."""

@@ -1,10 +1,10 @@
 """Printing as a member of a group: a record is committed only after its text has been written.
 
-While the output does not accept any text, the member keeps sending heartbeats. Records of partitions that move to
-another member are not printed any more, except for those that are partly written.
+The member keeps sending heartbeats while it works on records, and while the output does not accept any text. Records of
+partitions that move to another member are not printed any more, except for those that are partly written.
 """
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 
@@ -12,6 +12,7 @@ from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.group.group_reader import GroupListener, GroupReader
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.pipeline.network import Item
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
 from kcli.commands.console_consumer.output_queue import OutputQueue, PrintedRecords
 from kcli.commands.console_consumer.printer import FLUSH_BYTES, Printer, Source
@@ -50,6 +51,13 @@ class GroupPrinter(Printer, GroupListener):
         self._queue = OutputQueue()
         self._given_up: set[TopicPartition] = set()  # since the current chunk began
 
+    def iterate(self, items: Iterable[Item]) -> Iterable[Item]:
+        return self.member.with_heartbeats(items, self._write_and_check)
+
+    def _write_and_check(self) -> None:
+        self.write()
+        self._check()
+
     def print_chunk(self, chunk: FetchedChunk) -> None:
         self._given_up.clear()
         super().print_chunk(chunk)
@@ -58,6 +66,12 @@ class GroupPrinter(Printer, GroupListener):
         """Print a batch, unless its partition was revoked while writing earlier batches of the same fetch."""
         if batch.topic_partition not in self._given_up:
             super().print_batch(batch)
+
+    def _print(self, source: Source, matching: Sequence[Record]) -> None:
+        # Revoking queued records raises `remaining` again. Printing would then continue after records that it cut off.
+        if len(matching) >= self.remaining:
+            self.write()
+        super()._print(source, matching)
 
     def write(self) -> None:
         """Flush the queued formatted records, as fast as the output accepts them.
@@ -101,9 +115,11 @@ class GroupPrinter(Printer, GroupListener):
                 self.member.mark_read(next_offsets)
 
     def _add(self, source: Source, text: bytes, next_offset: int, records: Sequence[Record]) -> None:
+        partition = source.topic_partition
+        if partition in self._given_up:  # while these records were being formatted
+            return
         self.count += len(records)
         self.remaining -= len(records)
-        partition = source.topic_partition
         if self._skipped and isinstance(source, FetchedBatch):  # a filter reads batch by batch
             self._skipped.add(source, next_offset, len(records))
         split = partial(self._split, source, records, next_offset)

@@ -84,10 +84,12 @@ class MemberReader(TaskReader):
                 current_timeout_ms = timeout_ms
             deadline_ms = idle_since_ms + current_timeout_ms
             has_records = self._poll(deadline_ms)
-            while printer.remaining > 0 and (chunk := member.next_chunk()):
+            for chunk in printer.iterate(iter(member.next_chunk, None)):
                 if backlog:
                     backlog.limit(chunk)
                 printer.print_chunk(chunk)
+                if printer.remaining <= 0:
+                    break
             printer.write()
             self._explain_silence()
             if backlog and self._has_read(backlog):

@@ -1,10 +1,11 @@
 """Printing the records of chunks and batches."""
 
 import os
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.client.pipeline.network import Item
 from kcli.client.pipeline.stop_signals import write_all
 from kcli.commands.console_consumer.searched_records import SearchedRecords
 from kcli.errors import Failure
@@ -19,6 +20,7 @@ STDOUT = 1
 FLUSH_BYTES = 1 << 18
 # Importing the compiled reader takes about as long as decoding this many records without it.
 MIN_RECORDS_FOR_COMPILED_READER = 2_000
+RECORDS_PER_STEP = 10_000  # formatted at once; a compressed batch can have a million
 Source = FetchedChunk | FetchedBatch
 
 
@@ -42,6 +44,10 @@ class Printer:
         self._texts: list[bytes] = []
         self._size = 0
 
+    def iterate(self, items: Iterable[Item]) -> Iterable[Item]:
+        """Every loop that may take long goes through this method, in which a member of a group sends heartbeats."""
+        return items
+
     def print_chunk(self, chunk: FetchedChunk) -> None:
         """Print the matching records of a chunk, up to the limit."""
         is_long_run = self.count + min(chunk.stored_count, self.remaining) >= MIN_RECORDS_FOR_COMPILED_READER
@@ -49,7 +55,7 @@ class Printer:
         if records is not None:
             self._print(chunk, records)
             return
-        for batch in chunk.batches():
+        for batch in self.iterate(chunk.batches()):
             self.print_batch(batch)
 
     def print_batch(self, batch: FetchedBatch) -> None:
@@ -58,17 +64,19 @@ class Printer:
             self._print(batch, self.matching_records(batch))
 
     def _print(self, source: Source, matching: Sequence[Record]) -> None:
-        records = self._formatter.decoded(matching[: self.remaining], source.topic, source.partition)
+        records = self._formatter.decoded(matching[: self.remaining], source.topic, source.partition, self.iterate)
         self._count_hidden_matches(records)
         attributes = source.attributes if isinstance(source, FetchedChunk) else source.head.attributes
         self.has_transactional_records |= bool(records and attributes & TRANSACTIONAL)
         next_offset = source.end if len(matching) <= len(records) else records[-1].offset + 1
-        try:
-            text = self._text(source, records)
-        except Failure:
-            self._print_one_by_one(source, records, next_offset)
-        else:
-            self._add(source, text, next_offset, records)
+        texts = []
+        for start in self.iterate(range(0, len(records), RECORDS_PER_STEP)):
+            try:
+                texts.append(self._text(source, records[start : start + RECORDS_PER_STEP]))
+            except Failure:
+                self._print_one_by_one(source, records, next_offset)
+                return
+        self._add(source, b"".join(texts), next_offset, records)
 
     def print_record(self, topic: str, partition: int, has_append_time: bool, record: Record) -> None:
         """Print one matching record, unless the limit is reached. Raises UnprintableRecord, unless it is skipped."""
@@ -89,9 +97,8 @@ class Printer:
         if self._filter.selects_all:
             return batch.records()
         self.searched.add(batch)
-        return [
-            record for record in batch.records_at(self._filter.positions) if self._filter.selects(record, batch.topic)
-        ]
+        candidates = batch.records_at(self._filter.positions)
+        return [record for record in self.iterate(candidates) if self._filter.selects(record, batch.topic)]
 
     def _count_hidden_matches(self, records: Sequence[Record]) -> None:
         """Count the records that match the search only in a key or header that is not printed."""
@@ -99,7 +106,7 @@ class Printer:
         prints_headers = self._formatter.prints_headers
         if not self._filter.texts or "value" not in parts or ("key" in parts and prints_headers):
             return
-        for record in records:
+        for record in self.iterate(records):
             shown = [getattr(form, part) or b"" for form in (record, original(record)) for part in parts]
             headers = header_fields(record)
             hidden = [text for text in self._filter.texts if not any(map(text.occurs_in, shown))]
@@ -146,7 +153,7 @@ class Printer:
         texts = list[bytes]()
         skipped = list[str]()
         unprintable: Failure | None = None
-        for record in records:
+        for record in self.iterate(records):
             try:
                 texts.append(self._text(source, [record]))
             except Failure as failure:

@@ -1,11 +1,11 @@
 """Printing records one by one: a record is acknowledged when the last byte of its text is written."""
 
 from collections import deque
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 from kcli.client.consumer.shares.acquired_records import REJECT
-from kcli.client.consumer.shares.share_reader import DeliveredRecords
+from kcli.client.consumer.shares.share_reader import DeliveredRecord, DeliveredRecords
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, Output, write_rest
 from kcli.errors import Failure
@@ -33,7 +33,9 @@ class SharePrinter:
         acknowledge: Acknowledge,
         remaining: int,
         now_ms: Callable[[], float],
+        with_heartbeats: Callable[[Iterable[DeliveredRecord]], Iterable[DeliveredRecord]] = iter,
     ) -> None:
+        self._with_heartbeats = with_heartbeats
         self._formatter = formatter
         self._out = out
         self._kind = kind
@@ -55,7 +57,7 @@ class SharePrinter:
 
         With `rejects`, a record that cannot be formatted is acknowledged as REJECT, and a message about it is yielded.
         """
-        for record in delivered.records:
+        for record in self._with_heartbeats(delivered.records):
             if self.remaining <= 0 or self._unprintable:
                 return
             self.remaining -= 1

@@ -83,6 +83,7 @@ class ShareGroupReader(ConsoleReader):
             acknowledge=self._reader.acknowledge,
             remaining=task.max_records,
             now_ms=network.now_ms,
+            with_heartbeats=lambda records: self._reader.with_heartbeats(records, self._write_and_check),
         )
 
     def _read(self) -> None:
@@ -100,11 +101,7 @@ class ShareGroupReader(ConsoleReader):
             for records in delivered:
                 for notice in printer.print_records(records, rejects=task.rejects):
                     self._network.notice(notice)
-            while printer.is_pending:
-                printer.write_some()
-                if printer.is_pending:
-                    self._stop.check()
-                    self._reader.keep_membership()
+            self._write()
             printer.raise_unprintable()
             if delivered:
                 idle_since_ms = now_ms()
@@ -113,6 +110,17 @@ class ShareGroupReader(ConsoleReader):
             elif now_ms() >= idle_since_ms + timeout_ms:
                 self._report_timeout()
                 return
+
+    def _write(self) -> None:
+        while self.printer.is_pending:
+            self.printer.write_some()
+            if self.printer.is_pending:
+                self._stop.check()
+                self._reader.keep_membership()
+
+    def _write_and_check(self) -> None:
+        self._write()
+        self._stop.check()
 
     def _close(self) -> int:
         try:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from kcli.records.consoles.schema_census import SchemaCensus
 from kcli.records.ranges.identity import TopicIdentities
-from kcli.records.render.console import SHARE_STATE, DecodedRecord, Formatter, Record
+from kcli.records.render.console import SHARE_STATE, DecodedRecord, Formatter, Record, RecordLoop
 from kcli.records.serialization import KEY, VALUE, framing, other_frames
 from kcli.records.serialization.decoder import Decoded, RecordDecoder
 from kcli_protocol.messages.metadata import MetadataResponse
@@ -83,7 +83,9 @@ class DecodingFormatter(Formatter):
         text = self._formatter.records(topic, partition, append_time, records)
         return self._escape(text) if self._escape else text
 
-    def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
+    def decoded(
+        self, records: Sequence[Record], topic: str = "", partition: int = 0, iterate: RecordLoop = iter
+    ) -> Sequence[Record]:
         if topic in INTERNAL_FORMATTERS and self._parts and not self._decodes_all:
             self._hint = f"To decode the records of {topic}: --formatter {INTERNAL_FORMATTERS[topic]}"
             return records
@@ -91,7 +93,7 @@ class DecodingFormatter(Formatter):
         for part in self._base64_parts:
             self._looks_null |= NULL_IN_BASE64 in contents[part]
         if self._decodes_all or (_any_has_schema_id(records, contents) and self._has_registry()):
-            decoded = [self._decoded_record(record, topic) for record in records]
+            decoded = [self._decoded_record(record, topic) for record in iterate(records)]
             for part in self._parts:
                 if not self.decoder.has_named_format(part):
                     self._count_decoded(topic, partition, part, decoded)

@@ -7,7 +7,7 @@ deserializers are those of org.apache.kafka.common.serialization, and print the 
 import base64
 import re
 import struct
-from collections.abc import Callable, Collection, Container, Mapping, Sequence
+from collections.abc import Callable, Collection, Container, Iterable, Mapping, Sequence
 from typing import NamedTuple, Protocol
 from uuid import UUID
 
@@ -101,6 +101,9 @@ _CONTROL = re.compile(r"(?!\r\n)[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-
 _UNPRINTABLE = re.compile(rb"[^ -\[\]-~]")
 
 
+RecordLoop = Callable[[Iterable[Record]], Iterable[Record]]
+
+
 class Formatter:
     """The base class: formats records of one partition at a time.
 
@@ -110,8 +113,13 @@ class Formatter:
     parts: Collection[str] = ()  # which of "key" and "value" are printed in their decoded form
     prints_headers = False
 
-    def decoded(self, records: Sequence[Record], topic: str = "", partition: int = 0) -> Sequence[Record]:
-        """Decode records for the `records` method. Call it once per record, since it counts decoding failures."""
+    def decoded(
+        self, records: Sequence[Record], topic: str = "", partition: int = 0, iterate: RecordLoop = iter
+    ) -> Sequence[Record]:
+        """Decode records for the `records` method. Call it once per record, since it counts decoding failures.
+
+        Decoding can be slow, so its loop goes through `iterate`, which may do other work between the records.
+        """
         return records
 
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:

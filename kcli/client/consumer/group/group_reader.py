@@ -2,12 +2,13 @@
 
 A GroupReader can replace a Subscription: `discover` assigns and revokes partitions before each poll of the fetcher. An
 application gets records with `poll`, reports them as processed with `mark_read`, and calls `keep_membership` while its
-output is blocked, which keeps the member in the group for up to `max.poll.interval.ms`.
+output is blocked, which keeps the member in the group for up to `max.poll.interval.ms`. There is no heartbeat thread,
+and fetched records can take minutes to process, so each loop over them goes through `with_heartbeats`.
 """
 
 import os
 from base64 import urlsafe_b64encode
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
@@ -31,7 +32,7 @@ from kcli.client.consumer.group.member_metadata import COOPERATIVE
 from kcli.client.consumer.group.read_positions import ReadPositions
 from kcli.client.consumer.topic_subscription import NEVER, REFRESH_MS, TopicSelection
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.network import Network, TooManyConnections
+from kcli.client.pipeline.network import Item, Network, TooManyConnections
 from kcli.errors import Failure
 from kcli_protocol.records.batch import Record
 
@@ -178,6 +179,20 @@ class GroupReader:
         """Mark all records before these offsets as processed."""
         self._last_progress_ms = self._network.now_ms()
         self._positions.mark_read(offsets)
+
+    def with_heartbeats(self, items: Iterable[Item], prepare: Callable[[], None] = lambda: None) -> Iterator[Item]:
+        """Yield the items of a long loop, and between them send heartbeats and commits. Raises Failure.
+
+        Partitions may be revoked after any item. `prepare` is called first, and can mark records as read.
+        """
+
+        def poll() -> None:
+            self._last_progress_ms = self._network.now_ms()
+            prepare()
+            self.keep_membership()
+            self._network.flush()
+
+        return self._network.with_polls(items, poll)
 
     def keep_membership(self) -> None:
         """Stay in the group while the application is blocked; to be called several times a second. Raises Failure."""

@@ -7,7 +7,7 @@ all other records. Nothing is prefetched: brokers drop records that are released
 
 import os
 from base64 import urlsafe_b64encode
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from kcli.client.consumer.shares import share_requests
@@ -18,7 +18,7 @@ from kcli.client.consumer.shares.share_session import ShareAcknowledge, ShareFet
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.decoding import FetchedBatch, split_batches
-from kcli.client.pipeline.network import Network
+from kcli.client.pipeline.network import Item, Network
 from kcli.client.pipeline.topology import STALE_METADATA
 from kcli.errors import BrokerError, Failure, error_message, unsupported_groups
 from kcli_protocol.api_keys import ApiKey
@@ -110,6 +110,15 @@ class ShareReader:
         partition = (view.topic.id, tp.partition) if view else None
         if partition in self._sessions_by_partition:
             self._sessions_by_partition[partition].records_of(partition).acknowledge(first, last, acknowledge_type)
+
+    def with_heartbeats(self, items: Iterable[Item], prepare: Callable[[], None] = lambda: None) -> Iterator[Item]:
+        """Yield the items of a long loop, and between them call `prepare` and `keep_membership`. Raises Failure."""
+
+        def poll() -> None:
+            prepare()
+            self.keep_membership()
+
+        return self._network.with_polls(items, poll)
 
     def keep_membership(self) -> None:
         """Stay in the group, and keep the acquired records; to be called several times a second. Raises Failure."""

@@ -143,11 +143,20 @@ class FullOutput:
         return size
 
 
+def member(read_offsets, keep_membership=None):
+    return SimpleNamespace(
+        mark_read=read_offsets.update,
+        has_left=False,
+        keep_membership=keep_membership,
+        with_heartbeats=lambda items, prepare: items,
+    )
+
+
 def group_printer(formatter, limit, room, read_offsets):
     printer = GroupPrinter(
         formatter, RecordFilter(), limit, skip=False, out=FullOutput(room), check=lambda: None, now_ms=lambda: 0
     )
-    printer.member = SimpleNamespace(mark_read=read_offsets.update, has_left=False)
+    printer.member = member(read_offsets)
     return busy(printer)
 
 
@@ -197,7 +206,7 @@ def test_records_in_flight_are_completed_before_their_partition_is_given_up(port
         printer.stop([("t", 0)])
         assert (printer.busy, read_offsets) == ({("t", 0)}, {})
 
-    printer.member = SimpleNamespace(mark_read=read_offsets.update, has_left=False, keep_membership=rebalance)
+    printer.member = member(read_offsets, keep_membership=rebalance)
     busy(printer).print_chunk(*chunks_of(single_batches([b"abc"] * 10)))
     printer.write()
     assert (out.text, read_offsets, printer.busy) == (b"abc\nabc\n", {("t", 0): 2}, set())
@@ -215,7 +224,7 @@ def stalled_printer(read_offsets):
     """Return a printer with a limit of 10, which has written two and a half of its five records, and its output."""
     out = FullOutput(len(b"abc\nabc\nab"))
     printer = GroupPrinter(Text({}), RecordFilter(), 10, skip=False, out=out, check=lambda: None, now_ms=lambda: 0)
-    printer.member = SimpleNamespace(mark_read=read_offsets.update, has_left=False)
+    printer.member = member(read_offsets)
     printer.print_chunk(*chunks_of([build.build([Record(0, 5, None, b"abc")] * 5)]))
     with pytest.raises(BrokenPipeError):
         printer.write()
