@@ -2,7 +2,7 @@
 
 import asyncio
 import selectors
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from random import Random
 from typing import Any
 
@@ -78,7 +78,7 @@ class Selector:
         self._keys.pop(file)
 
     def close(self) -> None:
-        self._turns.wait(self._send)
+        self._turns.wait(self.send)
 
     def select(self, timeout: float) -> list[tuple[selectors.SelectorKey, int]]:
         self._turns.wait(lambda: self._wait(timeout))
@@ -92,7 +92,7 @@ class Selector:
     def _ready(socket: Socket) -> bool:
         return bool(socket.received) or socket.lost
 
-    async def _send(self) -> None:
+    async def send(self) -> None:
         for link, socket in list(self.sockets.items()):
             if socket.sent and not socket.lost:
                 socket.transport.write(bytes(socket.sent))
@@ -103,7 +103,7 @@ class Selector:
                     del self.sockets[link]
 
     async def _wait(self, seconds: float) -> None:
-        await self._send()
+        await self.send()
         if any(self._ready(socket) for link, socket in self.sockets.items() if link in self._keys):
             return
         self._changed.clear()
@@ -121,8 +121,18 @@ class SimNetwork(Network):
         loop = asyncio.get_running_loop()
         super().__init__(connection, clock=loop.time, rng=rng, **more)
         self._turns, self._host, self._changed = turns, host, asyncio.Event()
+        self.before_poll: Callable[[], None] = lambda: None
         self._selector.close()
         self._selector = self._simulated = Selector(turns, self._changed)  # type: ignore[assignment]
+
+    def poll(self, timeout_ms: float) -> set[int]:
+        self.before_poll()
+        return super().poll(timeout_ms)
+
+    def work_for(self, seconds: float) -> None:
+        """Let time pass without a poll. What has been written to the sockets still reaches the brokers."""
+        self._turns.wait(self._simulated.send)
+        self._turns.wait(lambda: asyncio.sleep(seconds))
 
     def start(self) -> None:
         self._start_opening(SEED, self._connection.bootstrap[0])

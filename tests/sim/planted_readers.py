@@ -30,6 +30,22 @@ READER_BUGS = (
         "the member is expelled, and the same records come again",
     ),
     (
+        "no-heartbeats-while-decoding",
+        "reader",
+        "kcli/commands/console_consumer/group_printer.py",
+        "return self.member.with_heartbeats(items, self._write_and_check)",
+        "return items",
+        "a busy member is expelled, and the same records come again",
+    ),
+    (
+        "a-partition-awaits-its-old-leader",
+        "reader",
+        "kcli/client/consumer/fetcher.py",
+        "topology.version\n            self._index.reroute_all()",
+        "topology.version",
+        "a partition stalls for as long as its previous leader is down",
+    ),
+    (
         "partitions-that-are-lost-are-read-on",
         "reader",
         "kcli/commands/console_consumer/group_printer.py",

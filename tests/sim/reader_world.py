@@ -5,6 +5,9 @@
 The brokers and the console consumer run production code; the network and the output pipe are simulated. At the end
 every record must have been printed exactly once. Duplicates are allowed only if a coordinator crashed during a
 rebalance and lost its members, which then cannot commit what they printed last.
+
+With every fourth seed, partitions also move between brokers, and decoding a batch can outlast the session timeout.
+The fetcher's index of partitions is checked before each poll.
 """
 
 import asyncio
@@ -31,8 +34,10 @@ from kcli.records.render.console import Text
 from kcli.system.standard_streams import PIPE_BUF
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages import alter_partition_reassignments as reassignments
 from kcli_protocol.messages import produce
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from kcli_protocol.messages.list_partition_reassignments import ListPartitionReassignmentsRequest
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 from tests.sim.doors import BIRTH_MS
@@ -41,6 +46,7 @@ from tests.sim.loop import simulate
 from tests.sim.nodes import PORT, SimNodes
 from tests.sim.story import no_trace
 from tests.sim.turns import Turns
+from tests.support.fake_brokers.readers import check_index
 from tests.support.servers.nodes import SLOW_FENCING
 
 TOPIC, PARTITIONS = "t", 4
@@ -118,6 +124,20 @@ class Pipe:
         return done
 
 
+class SlowText(Text):
+    """Decodes 50 records a second."""
+
+    def __init__(self, turns: Turns) -> None:
+        super().__init__({})
+        self._turns = turns
+
+    def decoded(self, records, topic="", partition=0, iterate=iter):
+        for record in iterate(records):
+            if record.offset % 10 == 0:
+                self._turns.wait(lambda: asyncio.sleep(0.2))
+        return records
+
+
 class World:
     def __init__(self, seed: int, trace: Callable[[str], None]) -> None:
         self.rng, self.report, self._trace = Random(seed), Report(seed), trace
@@ -128,14 +148,15 @@ class World:
         self.nodes = SimNodes(self.rng, **shape, properties=PROPERTIES | fencing)
         self._manner = self.rng.choice(MANNERS)
         self._fragile, self._static = self.rng.random() < 0.3, self.rng.random() < 0.2
+        self._is_busy = seed % 4 == 3
         self.expected: list[bytes] = []
         self.printed = bytearray()
         self._clients, self._forgotten = 0, False
 
     async def run(self) -> Report:
         await self.nodes.up()
-        await self._create()
-        first = await self._fill(self.rng.randint(50, 3_000))
+        await self.create_topic()
+        first = await self.fill(self.rng.randint(50, 3_000))
         # Later consumers may reset to the latest offset if the first one has not committed offsets.
         await self._run_consumer(
             Pipe(Turns(), self.rng, quick=True), "earliest", timeout_ms=30_000, max_messages=1, stop_s=1e9
@@ -171,7 +192,7 @@ class World:
 
     # --- the topic
 
-    async def _create(self) -> None:
+    async def create_topic(self) -> None:
         client = self.nodes.client(0)
         client.use_newest(ApiKey.CREATE_TOPICS)
         response = await client.call(
@@ -185,7 +206,27 @@ class World:
             await asyncio.sleep(self.rng.uniform(0.5, 8))
             if self._fragile and self.rng.random() < 0.2:
                 await self._restart(self.rng.randrange(len(self.nodes.nodes)))
-            await self._fill(self.rng.randint(1, 300))
+            if self._is_busy:
+                await self._move(self.rng.randrange(PARTITIONS), self.rng.choice(self.nodes.brokers))
+            await self.fill(self.rng.randint(1, 300))
+
+    async def _move(self, partition: int, broker: int) -> None:
+        """Give a partition another leader, and wait for that: a Produce request must not be repeated."""
+        self._trace(f"{self._loop.time():9.3f} partition {partition} moves to broker {broker}")
+        client = self.nodes.client(0)
+        client.use_newest(ApiKey.ALTER_PARTITION_REASSIGNMENTS)
+        client.use_newest(ApiKey.LIST_PARTITION_REASSIGNMENTS)
+        topic = reassignments.ReassignableTopic(TOPIC, [reassignments.ReassignablePartition(partition, [broker])])
+        await client.call(
+            ApiKey.ALTER_PARTITION_REASSIGNMENTS, reassignments.AlterPartitionReassignmentsRequest(topics=[topic])
+        )
+        is_moving = True
+        while is_moving:
+            await asyncio.sleep(0.5)
+            response = await client.call(ApiKey.LIST_PARTITION_REASSIGNMENTS, ListPartitionReassignmentsRequest())
+            is_moving = bool(response.topics)
+        client.disconnect()
+        await asyncio.sleep(1)  # for the brokers' metadata
 
     async def _restart(self, node: int) -> None:
         """Kill a broker, possibly the coordinator, and start it again."""
@@ -196,7 +237,7 @@ class World:
         self.nodes.launch(node)
         await self.nodes.ready(node)
 
-    async def _fill(self, count: int) -> int:
+    async def fill(self, count: int) -> int:
         """Produce `count` records to random partitions, and return the total produced so far."""
         while count > 0:
             size = min(count, self.rng.choice([1, 3, 40, 400]))
@@ -262,9 +303,12 @@ class World:
         def work() -> Any:
             with network:
                 network.start()
-                return group_reader.MemberReader(
-                    _task(timeout_ms, max_messages, group), network, group, pipe, check, self.rng.randbytes
-                ).run()
+                task = read_task(timeout_ms, max_messages, group)
+                if self._is_busy and instance:
+                    task = task._replace(formatter=SlowText(turns))
+                member = group_reader.MemberReader(task, network, group, pipe, check, self.rng.randbytes)
+                network.before_poll = partial(check_index, member._fetcher)
+                return member.run()
 
         self._trace(
             f"{loop.time():9.3f} {name} begins: most {max_messages}, timeout {timeout_ms}, stops at {until:.1f}"
@@ -282,7 +326,7 @@ class World:
         self._trace(f"{self._loop.time():9.3f} {name}: {text}")
 
 
-def _task(timeout_ms: float, max_messages: int, group: GroupConfig) -> reader.ReadTask:
+def read_task(timeout_ms: float, max_messages: int, group: GroupConfig) -> reader.ReadTask:
     return reader.ReadTask(
         TopicSelection((TOPIC,)),
         FetchConfig(reset="earliest"),

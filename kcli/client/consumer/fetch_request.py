@@ -14,6 +14,7 @@ from kcli.client.pipeline.topology import Topic
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, FetchTopic
 
 NO_REPLICA = -1
+_ABORTED_FIELDS = attrgetter("producer_id", "first_offset")
 
 
 class FetchPosition(NamedTuple):
@@ -95,12 +96,7 @@ def fetched_partitions(response: FetchResponse, names: Mapping[UUID, str]) -> It
                 partition.high_watermark,
                 partition.last_stable_offset,
                 partition.log_start_offset,
-                tuple(
-                    [
-                        (transaction.producer_id, transaction.first_offset)
-                        for transaction in partition.aborted_transactions or ()
-                    ]
-                ),
+                tuple(map(_ABORTED_FIELDS, aborted)) if (aborted := partition.aborted_transactions) else (),
                 memoryview(partition.records or b""),  # type: ignore[arg-type]  # lists of buffers are only sent
                 partition.preferred_read_replica,
             )

@@ -83,15 +83,12 @@ class FetchedChunk:
     def __init__(self, topic: str, partition: int, start: int, attributes: int) -> None:
         self.topic = topic
         self.partition = partition
+        self.topic_partition = TopicPartition(topic, partition)
         self.start = start
         self.end = start
         self.attributes = attributes
         self.batch_data: list[memoryview] = []  # each batch as it is in the log
         self.stored_count = 0  # all records in these batches, including any outside of `start` and `end`
-
-    @property
-    def topic_partition(self) -> TopicPartition:
-        return TopicPartition(self.topic, self.partition)
 
     @property
     def has_append_time(self) -> bool:

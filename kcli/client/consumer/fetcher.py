@@ -24,7 +24,8 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import groupby
-from typing import NamedTuple
+from operator import attrgetter
+from typing import NamedTuple, cast
 
 from kcli.client.consumer import fetch_request, message_sets, truncation
 from kcli.client.consumer.fetch_request import NO_REPLICA, FetchedPartition, FetchLimits, FetchPosition
@@ -336,10 +337,10 @@ class Fetcher:
         topology = self._network.topology
         unknown: dict[TopicPartition, int] = {}
         unconfirmed: list[PartitionState] = []
-        positions_by_node: dict[int, list[FetchPosition]] = {}
+        positions_by_node: dict[int, dict[TopicPartition, FetchPosition]] = {}
         for state in self._due(now_ms, self._network.connection_to):
             partition = state.topic_partition
-            leader = topology.leader(*partition)
+            leader = topology.leader(partition.topic, partition.partition)
             if leader is None:
                 self._network.refresh_metadata()
                 self._back_off(state)
@@ -357,7 +358,7 @@ class Fetcher:
                 self._index.await_fetch(state, node)
                 if node not in self._busy_nodes:
                     position = FetchPosition(topic, partition.partition, leader.epoch, state.next_fetch)
-                    positions_by_node.setdefault(node, []).append(position)
+                    positions_by_node.setdefault(node, {})[partition] = position
         for node, positions in positions_by_node.items():
             self._send_fetch(node, positions, now_ms)
         if unknown:
@@ -461,15 +462,14 @@ class Fetcher:
         state.misses += 1
         self._index.delay(state, self._network.now_ms() + wait_ms)
 
-    def _send_fetch(self, node: int, positions: Sequence[FetchPosition], now_ms: float) -> None:
+    def _send_fetch(self, node: int, requested: Mapping[TopicPartition, FetchPosition], now_ms: float) -> None:
         connection = self._network.connection_to(node)
         if connection is None:
             return
         configs = self._config
-        topics = [topic for topic, _ in groupby(position.topic for position in positions)]
-        names = {topic.id: topic.name for topic in topics}
+        positions = [*requested.values()]
+        names = {topic.id: topic.name for topic, _ in groupby(positions, attrgetter("topic"))}
         max_version = TOPIC_IDS - 1 if ZERO_UUID in names else None
-        requested = {TopicPartition(position.topic.name, position.partition): position for position in positions}
         # With the rack, the leader would keep suggesting the unreachable replica.
         replica_is_unreachable = configs.rack and any(
             self._partitions[partition].preferred_replica not in (NO_REPLICA, node) for partition in requested
@@ -530,7 +530,7 @@ class Fetcher:
         """Buffer the data of a Fetch response, and advance the offsets to request next."""
         with_data = []
         for data in partitions:
-            partition = TopicPartition(data.topic, data.partition)
+            partition = cast(TopicPartition, (data.topic, data.partition))  # an equal key, and cheaper
             state = self._partitions.get(partition)
             request = requested.get(partition)
             if state is None or request is None or state.next_fetch != request.offset:

@@ -156,6 +156,13 @@ class BrokerConnection:
         """How much of the next response has arrived."""
         return self._staged_bytes if self._large_frame is None else self._large_frame_bytes
 
+    def deadline_by(self, limit_ms: float) -> float | None:
+        """Return `next_deadline_ms`, unless it is after `limit_ms`. That is usual, and quick to rule out."""
+        if not self._pending or self._pending[0][2] > limit_ms:  # a deadline is only ever extended
+            return None
+        deadline_ms = self.next_deadline_ms
+        return deadline_ms if deadline_ms is not None and deadline_ms <= limit_ms else None
+
     @property
     def next_deadline_ms(self) -> float | None:
         if not self._pending:

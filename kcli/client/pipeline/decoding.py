@@ -135,6 +135,12 @@ class FetchedBatch:
             return max(min(self.end, head.next_offset) - max(self.start, head.base_offset), 0)
         return len(self.records())
 
+    def offset_at(self, index: int) -> int:
+        """Return the offset of `records()[index]`. Only a batch with gaps is decoded for that."""
+        if self.head.count == self.head.last_offset_delta + 1:
+            return max(self.start, self.head.base_offset) + index
+        return self.records()[index].offset
+
     def verify(self) -> None:
         """Check the format and the CRC. Raises Corrupt."""
         header = self.head

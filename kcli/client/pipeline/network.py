@@ -680,8 +680,7 @@ class Network:
             if connection.muted_until_ms and now_ms >= connection.muted_until_ms:
                 # Reset only here, so that callers that saw it muted check again before they wait
                 connection.muted_until_ms = 0.0
-            deadline_ms = connection.next_deadline_ms
-            if deadline_ms is not None and now_ms >= deadline_ms:
+            if connection.deadline_by(now_ms) is not None:
                 self._lose_silent_connection(connection)
         for connection in self._idle_connections.idle(self._connections.values(), now_ms):
             self._lose_connection(connection, f"The connection to {connection.named} was idle")
@@ -723,9 +722,9 @@ class Network:
         now_ms = self.now_ms()
         times_ms = [now_ms + timeout_ms, self._idle_connections.next_ms]
         times_ms += [
-            connection.next_deadline_ms
+            deadline_ms
             for connection in self._connections.values()
-            if connection.next_deadline_ms is not None
+            if (deadline_ms := connection.deadline_by(now_ms + timeout_ms)) is not None
         ]
         times_ms += [time_ms for time_ms in self._retry_at.values() if time_ms > now_ms]
         # Overdue renewals wait for the next connection attempt

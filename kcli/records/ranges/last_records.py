@@ -61,7 +61,7 @@ class LastRecords:
         window = self._windows.get(partition)
         if window is None:
             if to_skip := self._to_skip.pop(partition, 0):
-                chunk.start = next(chunk.batches()).records()[to_skip].offset
+                chunk.start = next(chunk.batches()).offset_at(to_skip)
             return True
         self.steps += 1
         for batch in chunk.batches():

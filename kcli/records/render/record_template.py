@@ -38,7 +38,7 @@ _WORD = re.compile(r"-+[A-Za-z][^%]*|[A-Za-z][\w-]+")
 _ENCODING = re.compile(r"\{(hex|base64)\w*\}")  # rpk encodes a placeholder that has this after it
 _ESCAPES = {"n": b"\n", "t": b"\t", "r": b"\r"}
 _DECODED = {"k": "key", "s": "value", "v": "value"}
-Part = Callable[[str, int, Record], bytes]
+Part = Callable[[str, int, Sequence[Record]], list[bytes]]  # returns a placeholder's text for each record
 
 
 class Template(Formatter):
@@ -59,6 +59,7 @@ class Template(Formatter):
             self._pieces += [text[end : match.start()].encode(), _part(match)]
             end = match.end()
         self._pieces.append(text[end:].encode())
+        self._pieces = [piece for piece in self._pieces if piece]
         self.parts = {_DECODED[match[1]] for match in _PARTS.finditer(text) if match[1] in _DECODED}
         self.prints_headers = any(match[1] == "h" for match in _PARTS.finditer(text))
         self.warnings = [
@@ -69,13 +70,13 @@ class Template(Formatter):
         ]
 
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
-        return b"".join(
-            [
-                part if isinstance(part, bytes) else part(topic, partition, record)
-                for record in records
-                for part in self._pieces
-            ]
-        )
+        width = len(self._pieces)
+        texts = [b""] * (width * len(records))
+        for index, piece in enumerate(self._pieces):  # column by column, which needs no call for each record
+            texts[index::width] = (
+                [piece] * len(records) if isinstance(piece, bytes) else piece(topic, partition, records)
+            )
+        return b"".join(texts)
 
 
 def _part(match: re.Match[str]) -> bytes | Part:
@@ -114,17 +115,17 @@ def _headers(headers: Sequence[tuple[str, bytes | None]]) -> bytes:
 
 
 _PARTS_BY_PLACEHOLDER: dict[str, bytes | Part] = {
-    "t": lambda topic, partition, record: topic.encode(),
-    "p": lambda topic, partition, record: b"%d" % partition,
-    "o": lambda topic, partition, record: b"%d" % record.offset,
-    "k": lambda topic, partition, record: record.key or b"",
-    "s": lambda topic, partition, record: record.value or b"",
-    "v": lambda topic, partition, record: record.value or b"",
-    "h": lambda topic, partition, record: _headers(record.headers),
-    "T": lambda topic, partition, record: b"%d" % timestamp_of(record),
-    "d": lambda topic, partition, record: _iso_time(timestamp_of(record)),
-    "K": lambda topic, partition, record: b"%d" % _size(original(record).key),
-    "S": lambda topic, partition, record: b"%d" % _size(original(record).value),
-    "R": lambda topic, partition, record: struct.pack(">i", _size(original(record).value)),
+    "t": lambda topic, partition, records: [topic.encode()] * len(records),
+    "p": lambda topic, partition, records: [b"%d" % partition] * len(records),
+    "o": lambda topic, partition, records: [b"%d" % record.offset for record in records],
+    "k": lambda topic, partition, records: [record.key or b"" for record in records],
+    "s": lambda topic, partition, records: [record.value or b"" for record in records],
+    "v": lambda topic, partition, records: [record.value or b"" for record in records],
+    "h": lambda topic, partition, records: [_headers(record.headers) for record in records],
+    "T": lambda topic, partition, records: [b"%d" % timestamp_of(record) for record in records],
+    "d": lambda topic, partition, records: [_iso_time(timestamp_of(record)) for record in records],
+    "K": lambda topic, partition, records: [b"%d" % _size(original(record).key) for record in records],
+    "S": lambda topic, partition, records: [b"%d" % _size(original(record).value) for record in records],
+    "R": lambda topic, partition, records: [struct.pack(">i", _size(original(record).value)) for record in records],
     "%": b"%",
 }

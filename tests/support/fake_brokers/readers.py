@@ -1,8 +1,10 @@
 """A fetcher that reads from a `LogCluster`, and records for it to read."""
 
 import random
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from itertools import chain
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
@@ -34,6 +36,21 @@ def filled(cluster: LogCluster, *, topic: str = "t", batches: int = 10, records:
     return values
 
 
+def check_index(fetcher: Fetcher) -> None:
+    """Check that each assigned partition is in exactly one queue, and waits there for the right thing."""
+    index, topology = fetcher._index, fetcher._network.topology
+    at_nodes = [*index._fetches.items(), *index._lookups.items()]
+    queues = [index._unrouted, index._delayed, *(queue for _, queue in at_nodes)]
+    assert Counter(chain(*queues)) == Counter(index.states.values()), "a partition is not in exactly one queue"
+    assert all(state.wait_until_ms >= index.next_delay_end_ms for state in index._delayed), "a delay would be missed"
+    assert fetcher._busy_nodes == {*fetcher._in_flight, *(response.node for response in fetcher._responses)}
+    if fetcher._routed_version == topology.version:
+        for node, queue in at_nodes:
+            for state in queue:
+                leader = topology.leader(*state.topic_partition)
+                assert node in (leader and leader.node, state.preferred_replica), "a partition awaits the wrong broker"
+
+
 class Reader:
     def __init__(
         self, cluster: LogCluster, configs: Mapping[str, str], network: Callable[..., Network] = Network
@@ -56,6 +73,7 @@ class Reader:
         batches: list[FetchedBatch] = []
         while self.fetcher.position(partition) < offset:
             batches += self.fetcher.poll(1000)[0]
+            check_index(self.fetcher)
         return [value for block in batches if (block.topic, block.partition) == partition for value in block.values()]
 
 

@@ -1,0 +1,131 @@
+"""Members of a group that need much longer than their session timeout for the records that they have fetched."""
+
+import asyncio
+import signal
+from math import inf
+
+import pytest
+
+from kcli.client.connection import Connection
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.group.group_configs import GroupConfig
+from kcli.client.consumer.group.group_reader import GroupReader
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.pipeline.client_configs import FetchConfig
+from kcli.client.pipeline.stop_signals import Stopped
+from kcli.commands.console_consumer.group_reader import MemberReader
+from kcli.records.plan.record_filter import record_filter
+from tests.sim.kcli_network import SimNetwork
+from tests.sim.nodes import PORT
+from tests.sim.reader_world import CLASSIC, TOPIC, Pipe, SlowText, World, read_task
+from tests.sim.story import no_trace
+from tests.sim.turns import Turns
+
+RECORDS = 1_000  # they take 20 s, and a session 6 s
+protocols = pytest.mark.parametrize("protocol", [CLASSIC, {"group.protocol": "consumer"}], ids=["classic", "consumer"])
+
+
+class SlowDecoder:
+    """Takes 20 ms to find that a value has no schema."""
+
+    def __init__(self, turns):
+        self._turns = turns
+
+    def may_decode_batch(self, records):
+        return True
+
+    def key(self, *record, is_shown):
+        return None
+
+    def value(self, *record, is_shown):
+        self._turns.wait(lambda: asyncio.sleep(0.02))
+
+
+class Group:
+    def __init__(self, protocol):
+        self.world = World(1, no_trace)
+        self.config = GroupConfig.of(protocol | {"auto.offset.reset": "earliest", "max.poll.interval.ms": "8000"}, "g")
+        self.turns = Turns()
+        self.notices = []
+
+    async def start(self, max_batch_records=RECORDS):
+        await self.world.nodes.up()
+        await self.world.create_topic()
+        for _ in range(RECORDS // max_batch_records):
+            await self.world.fill(max_batch_records)
+        return self
+
+    async def run(self, work):
+        host = self.world.nodes.network.host("reader")
+        connection = Connection((("node0", PORT),), {})
+        network = SimNetwork(self.turns, host, connection, self.world.rng, notice=self.notices.append)
+
+        def connect_and_work():
+            with network:
+                network.start()
+                work(network)
+
+        await self.turns.run(connect_and_work)
+        assert not [notice for notice in self.notices if "group" in notice or "commit" in notice]
+
+    async def consume(self, signal_after_s=inf, **changes):
+        """Return the lines of `consume --group g --until latest`."""
+        pipe = Pipe(self.turns, self.world.rng, quick=True)
+        task = read_task(60_000, 2 * RECORDS, self.config)._replace(until_end=True, **changes)
+        now_s = asyncio.get_running_loop().time
+        signal_s = now_s() + signal_after_s
+
+        def check():
+            if now_s() >= signal_s:
+                raise Stopped(signal.SIGTERM)
+
+        try:
+            await self.run(lambda network: MemberReader(task, network, self.config, pipe, check).run())
+        except Stopped:
+            assert now_s() < signal_s + 1
+        return bytes(pipe.taken).splitlines()
+
+
+@protocols
+async def test_slowly_decoded_records_are_printed_once_and_committed(protocol):
+    group = await Group(protocol).start()
+    assert sorted(await group.consume(formatter=SlowText(group.turns))) == group.world.expected
+    assert await group.consume() == []
+
+
+@protocols
+async def test_a_slow_search_without_matches_is_committed(protocol):
+    group = await Group(protocol).start()
+    assert await group.consume(filter=record_filter(texts=["absent"], decoder=SlowDecoder(group.turns))) == []
+    assert await group.consume() == []
+
+
+@protocols
+async def test_a_signal_stops_a_busy_member_which_commits_what_it_has_written(protocol):
+    group = await Group(protocol).start()
+    first = await group.consume(signal_after_s=13, formatter=SlowText(group.turns))
+    assert 0 < len(first) < RECORDS
+    assert sorted(first + await group.consume()) == group.world.expected
+
+
+@protocols
+async def test_a_member_that_counts_records_stays_in_its_group(protocol):
+    group = await Group(protocol).start(max_batch_records=40)  # it polls between partitions, so they must be even
+
+    def count(network):
+        def receive(records):
+            network.work_for(0.008 * len([*records]))
+            return 0
+
+        fetcher = Fetcher(network, FetchConfig(starts_small=False))
+        member = GroupReader(network, fetcher, TopicSelection((TOPIC,)), group.config)
+        missing = RECORDS
+        while missing > 0:
+            member.discover()
+            missing -= fetcher.count_records(min(member.wait_ms, 100), missing, receive, member.with_heartbeats)[
+                0
+            ].records
+        member.leave()
+
+    await group.run(count)
+    assert await group.consume() == []
