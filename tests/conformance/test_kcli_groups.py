@@ -56,6 +56,16 @@ def test_printed_records_are_committed_and_the_next_member_continues(node: Node,
         assert sorted(printed + second.values) == sorted([*VALUES, b"last"] * 2)
 
 
+def test_the_advice_to_reread_a_pattern_resets_only_its_topics(node: Node) -> None:
+    topic = create_topic(node.bootstrap, partitions=1)
+    produce(node.bootstrap, topic, VALUES, partition=0)
+    with Consumer(node, topic, f"--max-messages {len(VALUES)}") as first:
+        first.ended()
+    line = f"consume --include {topic} -g g-{topic} --from-beginning --until latest -b {node.bootstrap}"
+    with RunningKcli(*line.split()) as second:
+        assert f"kcli groups reset g-{topic} -t {topic} --to earliest" in second.wait(WAIT_S).stderr.decode()
+
+
 def test_consumer_warns_that_from_beginning_is_ignored_if_the_group_has_offsets(node: Node) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     produce(node.bootstrap, topic, VALUES, partition=0)

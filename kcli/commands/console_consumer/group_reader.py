@@ -192,7 +192,9 @@ class MemberReader(TaskReader):
             return
         self._is_explained = True
         group = self._group
-        scope = [word for topic in self._task.selection.topics for word in ("--topic", topic)]
+        # Without a topic, the reset would also rewind those that --include does not match.
+        topics = self._task.selection.topics or sorted({partition.topic for partition in self._member.assignment})
+        scope = [word for topic in topics or ["TOPIC"] for word in ("--topic", topic)]
         self._warn(
             Failure(
                 f"Group {group} resumes from its committed offsets: "
