@@ -110,7 +110,12 @@ class PartitionQueue:
     """The queue of one partition. All queues of a producer share its `BufferUse` and its `QueueIndex`."""
 
     def __init__(
-        self, topic: str, partition: int, config: ProducerConfig, buffer_use: BufferUse, index: QueueIndex
+        self,
+        topic: str,
+        partition: int,
+        config: ProducerConfig,
+        buffer_use: BufferUse,
+        index: "QueueIndex[PartitionQueue]",
     ) -> None:
         self.topic = topic
         self.partition = partition

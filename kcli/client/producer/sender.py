@@ -89,7 +89,7 @@ class Sender:
         self._delivered = delivered
         self._queues: dict[tuple[str, int], PartitionQueue] = {}  # a plain tuple is cheaper to create
         self._active: dict[PartitionQueue, None] = {}  # queues that are not empty
-        self._index = QueueIndex()
+        self._index = QueueIndex[PartitionQueue]()
         self._buffer_use = BufferUse()
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
         self._senders_made_for = 0, 0  # the state that the senders were created for
