@@ -10,6 +10,7 @@ import re
 import subprocess
 import sys
 import traceback
+from collections.abc import Iterable
 from contextlib import suppress
 from time import monotonic, strftime
 
@@ -29,14 +30,15 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks.page", description=__doc__)
     parts.add_options(parser)
     options = parser.parse_args()
+    names = options.only or parts.PARTS
     try:
-        run = Run(strftime("%Y-%m-%d"), machine(), _software(), _command(options))
+        run = Run(strftime("%Y-%m-%d"), machine(), _software(names), _command(options))
     except kafka.Unavailable as error:
         say(str(error))
         return 1
     results = published_results()
     missing = []
-    for name in options.only or parts.PARTS:
+    for name in names:
         started_s = monotonic()
         try:
             lines = [*map(Line.of, parts.measure(name, options.rounds, options.scale, options.directory))]
@@ -67,10 +69,12 @@ def publish(results: Results) -> None:
         path.write_text(tables.fill(path.read_text(), tables.blocks(results)))
 
 
-def _software() -> str:
-    java = subprocess.run(kafka.java("-version"), capture_output=True, text=True, check=True).stderr
-    java_version = re.findall(r'version "([^"]+)"', java)[0]
-    software = f"Python {platform.python_version()}, Apache Kafka {kafka.VERSION} on Java {java_version}"
+def _software(part_names: Iterable[str]) -> str:
+    software = f"Python {platform.python_version()}"
+    if any(parts.PARTS[name].needs_kafka for name in part_names):
+        java = subprocess.run(kafka.java("-version"), capture_output=True, text=True, check=True).stderr
+        java_version = re.findall(r'version "([^"]+)"', java)[0]
+        software += f", Apache Kafka {kafka.VERSION} on Java {java_version}"
     for name, version in {"librdkafka": librdkafka.version, "kcat": kcat.version}.items():
         with suppress(Unavailable):  # its part reports that
             software += f", {name} {version()}"

@@ -20,6 +20,7 @@ from benchmarks import (
     three_brokers,
     throughput,
     tool_cpu,
+    wide_topic,
 )
 from benchmarks.bench import Bench, Row, Section
 
@@ -40,6 +41,7 @@ PARTS = {
     "first-record": Part(first_record.first_record),
     "tool-cpu": Part(tool_cpu.tools),
     "broker-cpu": Part(broker_cpu.brokers),
+    "wide-topic": Part(wide_topic.consoles, needs_kafka=False),
     "three-brokers": Part(three_brokers.three_brokers, rounds=5),
     "kcat": Part(kcat.run_times, rounds=5, needs_kafka=False),
     "librdkafka": Part(librdkafka.librdkafka, needs_kafka=False),

@@ -11,6 +11,7 @@ from benchmarks.bench import Row, Table
 # A generated block begins with a comment that gives its name. The README has only one block, named "begin".
 BLOCK = re.compile(r"(<!-- bench-page: (?!end )(\w+) -->\n).*?(<!-- bench-page: end -->)", re.DOTALL)
 HEADLINES = "begin"
+KAFKA = "Apache Kafka"
 CPU_TABLES = (Table.BROKER_CPU, Table.TOOL_CPU)
 
 
@@ -133,11 +134,18 @@ def _headlines(parts: Sequence[PartResult]) -> str:
         if table in CPU_TABLES and (behind := [(run, line) for run, line in measured if line.is_behind]):
             run, worst = min(behind, key=lambda entry: entry[1].ratio)
             shown.append((run, f"{table.subject}: {worst.what}", worst))
-    titles = ("Benchmark", "kcli", "Apache Kafka", "Ratio (above 1: kcli is better)")
-    markdown = _markdown(titles, (_cells(label, line) for _, label, line in shown))
+    titles = ("Benchmark", "kcli", f"{KAFKA}, or as stated", "Ratio (above 1: kcli is better)")
+    markdown = _markdown(titles, (_headline_cells(label, line) for _, label, line in shown))
     runs = dict.fromkeys(run for run, _, _ in shown)
     source = f"The rows are from {len(runs)} runs. " if len(runs) > 1 else ""
     return f"{markdown}\n\n{source}Machine: {'; or '.join(dict.fromkeys(run.machine for run in runs))}."
+
+
+def _headline_cells(label: str, line: Line) -> list[str]:
+    """The cells of a row of the README. A figure that is not Apache Kafka's says whose it is."""
+    what, ours, theirs, ratio = _cells(label, line)
+    _, other = Table(line.table).columns
+    return [what, ours, theirs if other == KAFKA else f"{other}: {theirs}", ratio]
 
 
 def _cells(label: str, line: Line) -> list[str]:

@@ -49,5 +49,5 @@ def _throughput(bench: Bench, ours: Trio, theirs: Trio) -> Row:
         is_warm = warm_up(kafkas_cpu_time, MAX_WARM_UP_S * bench.scale)
         runs = in_turn(bench.rounds, with_kcli, with_kafka, written=NODES * records * RECORD_BYTES)
     what = "Throughput of `producer-perf-test` with 3 replicas, each system with its own tool and brokers"
-    row = throughput_row(what, Table.THREE_BROKERS, *runs, headline=what)
+    row = throughput_row(what, Table.THREE_BROKERS, *runs)
     return row._replace(note="" if is_warm else NOT_WARM)

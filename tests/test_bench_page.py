@@ -45,6 +45,11 @@ def test_readme_leads_with_the_tools_and_shows_the_worst_cpu_results() -> None:
     ]
 
 
+def test_readme_says_whose_figure_it_shows_if_that_is_not_apache_kafka() -> None:
+    row = Row("to the end", "s", ([2.0], [1.0]), table=Table.WIDE_TOPIC, headline="A wide topic")
+    assert blocks(run_with(wide=[row]))["begin"].splitlines()[2] == "| A wide topic | 2.0 s | kcat: 1.0 s | **0.50x** |"
+
+
 def test_a_row_without_another_side_has_no_ratio() -> None:
     row = TOOL._replace(what="JSON input", figures=([8.0, 9.0, 7.0], ()))
     assert blocks(run_with(cpu=[row]))["tool_cpu"].splitlines()[2:] == ["| JSON input | 8.0 µs | - | - |"]
