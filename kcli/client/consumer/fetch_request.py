@@ -14,6 +14,7 @@ from kcli.client.pipeline.topology import Topic
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, FetchResponse, FetchTopic
 
 NO_REPLICA = -1
+_NO_RECORDS = memoryview(b"")
 _ABORTED_FIELDS = attrgetter("producer_id", "first_offset")
 
 
@@ -97,6 +98,6 @@ def fetched_partitions(response: FetchResponse, names: Mapping[UUID, str]) -> It
                 partition.last_stable_offset,
                 partition.log_start_offset,
                 tuple(map(_ABORTED_FIELDS, aborted)) if (aborted := partition.aborted_transactions) else (),
-                memoryview(partition.records or b""),  # type: ignore[arg-type]  # lists of buffers are only sent
+                memoryview(partition.records) if partition.records else _NO_RECORDS,  # type: ignore[arg-type]  # lists of buffers are only sent
                 partition.preferred_read_replica,
             )

@@ -5,8 +5,8 @@ time creates no objects for the batches, and does its own work once for hundreds
 """
 
 import struct
-from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
+from operator import itemgetter
 from typing import Final, NamedTuple
 
 from kcli.client.consumer.fetch_request import FetchedPartition
@@ -46,13 +46,13 @@ class VisibleBatches:
 
     def __init__(self, aborted: Iterable[tuple[int, int]]) -> None:
         """`aborted` has the producer id and the first offset of each aborted transaction."""
-        self._aborted = deque(sorted(aborted, key=lambda transaction: transaction[1]))
+        self._aborted = sorted(aborted, key=itemgetter(1), reverse=True)
         self._aborted_producers: set[int] = set()
 
     def is_visible(self, head: Header) -> bool:
         """Return whether a consumer may see the batch. Must be called for every transactional batch and marker."""
-        while self._aborted and self._aborted[0][1] < head.next_offset:
-            self._aborted_producers.add(self._aborted.popleft()[0])
+        while self._aborted and self._aborted[-1][1] < head.next_offset:
+            self._aborted_producers.add(self._aborted.pop()[0])
         if head.attributes & CONTROL:
             self._aborted_producers.discard(head.producer_id)  # the next marker of a producer ends its transaction
             return False

@@ -25,7 +25,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import partial
 from itertools import groupby
 from operator import attrgetter
-from typing import NamedTuple, cast
+from typing import NamedTuple
 
 from kcli.client.consumer import fetch_request, message_sets, truncation
 from kcli.client.consumer.fetch_request import NO_REPLICA, FetchedPartition, FetchLimits, FetchPosition
@@ -530,7 +530,7 @@ class Fetcher:
         """Buffer the data of a Fetch response, and advance the offsets to request next."""
         with_data = []
         for data in partitions:
-            partition = cast(TopicPartition, (data.topic, data.partition))  # an equal key, and cheaper
+            partition: TopicPartition = data[:2]  # type: ignore[assignment]  # an equal key, and cheaper
             state = self._partitions.get(partition)
             request = requested.get(partition)
             if state is None or request is None or state.next_fetch != request.offset:

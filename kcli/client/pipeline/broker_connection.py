@@ -103,6 +103,8 @@ class BrokerConnection:
         self.meter: Meter | None = None
         # Gets the name of an API and its request before that is queued, and raises if it must not be sent.
         self.approve_request: Callable[[str, object], None] = lambda api_name, request: None
+        # The owner's connections that may have unsent data, as an ordered set. A request adds its connection.
+        self.to_flush: dict[BrokerConnection, None] = {}
         self.scope = CLIENT  # the name of this node in metrics
         self._sent_requests: deque[tuple[int, float]] = deque()  # API and time of each request, if there is a meter
         self._client_id = client_id
@@ -137,6 +139,8 @@ class BrokerConnection:
         return self._socket.fileno()
 
     def close(self) -> None:
+        self.to_flush.pop(self, None)
+        self.to_flush = {}
         self._socket.close()
         if self._next_connection:
             self._next_connection.close()
@@ -267,6 +271,7 @@ class BrokerConnection:
         """
         header_format = self._header_formats.get((api, version)) or self._header_format(api, version)
         tail = header_format.request_tail
+        self.to_flush[self] = None
         outgoing = self._outgoing
         tracer = request_trace.tracer
         timeout_ms = deadline_ms - self._now_ms()

@@ -130,6 +130,7 @@ class Network:
         self.polled_ms = self.now_ms()
         self._closed_check_ms = self.polled_ms  # when `_drop_closed` last read the connections
         self._watched_files: set[int] = set()
+        self._to_flush: dict[BrokerConnection, None] = {}
         self._writing: set[BrokerConnection] = set()  # connections that wait until their sockets accept more data
         self._metadata_topics: set[str] | None = set()  # None: all topics
         self._create_topics = False
@@ -583,6 +584,7 @@ class Network:
         self._reached_nodes.add(node)
         self._schedule_renewal(connection)
         self.changes += 1
+        connection.to_flush = self._to_flush
         connection.meter = self.meter
         connection.scope = _scope(node)
         connection.approve_request = partial(request_kinds.approve_request, self._connection)
@@ -655,13 +657,15 @@ class Network:
 
     def flush(self) -> None:
         """Send as much as the sockets accept."""
-        for connection in list(self._connections.values()):
+        for connection in list(self._to_flush):
             try:
                 if connection.has_unsent_data:
                     connection.flush()
                     self._update_selector(connection)
             except ConnectionLost:
                 self._on_hang_up(connection)
+            if not connection.has_unsent_data:
+                self._to_flush.pop(connection, None)
 
     def _update_selector(self, connection: BrokerConnection) -> None:
         wants_to_write = connection.has_sendable_data

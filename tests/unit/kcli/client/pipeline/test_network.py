@@ -2,10 +2,14 @@
 
 import threading
 import time
+from functools import partial
 
 from kcli.client.connection import Connection
 from kcli.client.pipeline.network import Network
 from kcli_protocol.messages import metadata
+from tests.support.call_counts import counted_calls
+from tests.support.fake_brokers.log_broker import LogCluster
+from tests.support.fake_brokers.readers import reader
 from tests.support.fake_brokers.scripted import SILENCE, ScriptedBroker
 
 BROKER = metadata.MetadataResponseBroker(7, "127.0.0.1", 1)
@@ -62,3 +66,17 @@ def test_new_connection_stays_open_if_the_wakeup_socket_is_full() -> None:
                 thread.join()
         network.poll(0)
         assert network.connection_to(7) is not None
+
+
+def test_a_long_pass_without_a_poll_checks_once_for_closed_connections() -> None:
+    now_s = 1.0
+    with (
+        LogCluster({"t": 3}, nodes=3) as cluster,
+        reader(cluster, network=partial(Network, clock=lambda: now_s)) as consumer,
+    ):
+        consumer.until_known()
+        now_s += 5
+        with counted_calls() as calls:
+            for partition in range(100):
+                consumer.network.connection_to(partition % 3)
+    assert calls["BrokerConnection.receive"] == 3
