@@ -44,3 +44,11 @@ def test_a_demotion_elects_again_after_a_failover_has_undone_its_election(tmp_pa
     maintenance = Maintenance(913, tmp_path, fences_at_once=True)
     maintenance.play()
     assert maintenance.counts["demote with exit code 0"]
+
+
+@pytest.mark.parametrize("seed", [257, 277])
+@pytest.mark.long
+def test_a_batch_that_is_due_just_after_a_crash_waits_for_the_fencing(seed, tmp_path):
+    campaign = Campaign(seed, "small", tmp_path)
+    campaign.play()
+    assert any("for the controller to fence" in line for actor in campaign.actors for line in actor.output)
