@@ -2,12 +2,14 @@
 
 A broker that has crashed looks alive and in sync until its session ends. Meanwhile, the controller accepts a request
 that keeps only this broker's replica, and deletes the others. So all reassignments and cancellations are sent by
-`reassign`, which takes only what a `FencingGuard` has checked. The guard rejects nothing: after the wait, its caller
-decides again.
+`reassign`, which takes only what a `FencingGuard` has checked. After the wait, the caller decides again.
+
+The guard itself rejects only a cancellation that would delete the last live in-sync replicas. A KRaft controller does
+the same, except with unclean elections or an ELR. With ZooKeeper, the controller never does.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Set
-from typing import NewType
+from typing import NamedTuple
 
 from kcli.changes.optional_reads import Unknown, if_available
 from kcli.client.admin import Admin
@@ -19,26 +21,43 @@ from kcli.errors import BrokerError, Unreachable
 from kcli.printing import print_message
 from kcli.reassignments.rules import fencing_time
 from kcli.reassignments.rules.broker_health import brokers_text
-from kcli.reassignments.rules.isr_shrinks import Targets, survivors_of_request
+from kcli.reassignments.rules.isr_shrinks import Targets, needs_new_replicas, survivors_of_request
 from kcli.text.units import format_duration
-
-CheckedTargets = NewType("CheckedTargets", Targets)
+from kcli_protocol.errors import ErrorCode
 
 POLL_MS = 500
 # A broker that has been silent for the whole SILENCE_LIMIT_MS gets only this long in each further round of a run.
 RECHECK_MS = 2_000
 
 
+class CheckedTargets(NamedTuple):
+    """What a `FencingGuard` has checked. The `rejected` cancellations among the targets are not sent."""
+
+    targets: Targets
+    rejected: Collection[TopicPartition] = ()
+
+
 def reassign(
     admin: Admin,
-    targets: CheckedTargets,
+    checked: CheckedTargets,
     partitions: Iterable[TopicPartition] | None = None,
     *,
     allow_factor_change: bool = True,
 ) -> Mapping[TopicPartition, BrokerError | None]:
     """Send AlterPartitionReassignments for the targets of these partitions, or for all of them."""
-    selected = targets if partitions is None else {partition: targets[partition] for partition in partitions}
-    return admin.alter_partition_reassignments(selected, allow_factor_change=allow_factor_change) if selected else {}
+    selected = [*(checked.targets if partitions is None else partitions)]
+    sent = {partition: checked.targets[partition] for partition in selected if partition not in checked.rejected}
+    responses = admin.alter_partition_reassignments(sent, allow_factor_change=allow_factor_change) if sent else {}
+    return {**responses, **{partition: _rejection(partition) for partition in selected if partition not in sent}}
+
+
+def _rejection(partition: TopicPartition) -> BrokerError:
+    """Return the error that a KRaft controller has for this case."""
+    return BrokerError(
+        ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+        f"Unable to revert partition assignment for {partition.topic}:{partition.partition} because it would require "
+        "an unclean leader election.",
+    )
 
 
 class FencingGuard:
@@ -54,6 +73,7 @@ class FencingGuard:
         self._admin = admin
         self._check_signals = check_signals
         self._limit_ms = 0
+        self._alive: Collection[int] | None = None  # as of the last read, if there was one
         self._deadlines_ms = dict[int, int | None]()  # None until the next round, which is the first after the failure
         self._waited_for = set[int]()
 
@@ -76,7 +96,7 @@ class FencingGuard:
             self._admin.pause(POLL_MS / 1000)
             self._check_signals()
             waited_ms = max(waited_ms + POLL_MS, monotonic_ms() - start_ms)
-            unfenced &= self._alive()
+            unfenced &= self._read_alive()
         if fenced := silent - unfenced:
             print_message(f"The controller has fenced {brokers_text(fenced)}.")
         self._waited_for |= silent
@@ -91,10 +111,13 @@ class FencingGuard:
     ) -> CheckedTargets | None:
         """Return the targets for `reassign`, or None after a wait."""
         survivors = survivors_of_request(targets, partitions, moves)
-        return None if self.wait_for(set[int]().union(*survivors.values())) else CheckedTargets(targets)
+        return (
+            None if self.wait_for(set[int]().union(*survivors.values())) else self._checked(targets, partitions, moves)
+        )
 
     def begin_round(self, alive: Collection[int], now_ms: int) -> None:
         """End the waits for brokers that are fenced, respond, or have had their time. Read `alive` after `now_ms`."""
+        self._alive = alive
         silent = self._silent({*self._deadlines_ms, *self._waited_for}.intersection(alive), RECHECK_MS)
         deadlines_ms = {
             broker: now_ms + self._limit_ms if deadline_ms is None else deadline_ms
@@ -121,10 +144,25 @@ class FencingGuard:
     ) -> CheckedTargets:
         """Return those targets for `reassign` that need not wait."""
         survivors = survivors_of_request(targets, partitions, moves)
-        # The controller knows that an offline replica is gone, even if a lagging broker still lists it in the ISR.
-        online = {tp: brokers.difference(partitions[tp].offline) for tp, brokers in survivors.items()}
+        online = {tp: brokers - self._down(partitions[tp]) for tp, brokers in survivors.items()}
         awaited = self.awaited(set[int]().union(*online.values()))
-        return CheckedTargets({tp: target for tp, target in targets.items() if awaited.isdisjoint(online.get(tp, ()))})
+        ready = {tp: target for tp, target in targets.items() if awaited.isdisjoint(online.get(tp, ()))}
+        return self._checked(ready, partitions, moves)
+
+    def _checked(
+        self,
+        targets: Targets,
+        partitions: Mapping[TopicPartition, Partition],
+        moves: Mapping[TopicPartition, Reassignment],
+    ) -> CheckedTargets:
+        cancelled = [tp for tp, target in targets.items() if target is None and tp in partitions and tp in moves]
+        rejected = {tp for tp in cancelled if needs_new_replicas(partitions[tp], moves[tp], self._down(partitions[tp]))}
+        return CheckedTargets(targets, rejected)
+
+    def _down(self, partition: Partition) -> set[int]:
+        """Return the replicas that the controller knows to be gone, even if old metadata still has them in the ISR."""
+        fenced = () if self._alive is None else {*partition.replicas}.difference(self._alive)
+        return {*partition.offline, *fenced}
 
     def _silent(self, brokers: Collection[int], timeout_ms: int) -> set[int]:
         """Send ApiVersions, which needs no permission. An error from a broker is a response, too."""
@@ -134,12 +172,13 @@ class FencingGuard:
             responses = self._admin.describe_node_features(brokers)
         return {broker for broker, response in responses.items() if isinstance(response, Unreachable)}
 
-    def _alive(self) -> set[int]:
-        return {broker.id for broker in self._admin.describe_cluster().brokers}
+    def _read_alive(self) -> set[int]:
+        self._alive = {broker.id for broker in self._admin.describe_cluster().brokers}
+        return self._alive
 
     def _announce(self, silent: set[int]) -> set[int]:
         """Say which of the silent brokers are not fenced yet, and return them."""
-        alive = self._alive()
+        alive = self._read_alive()
         self._limit_ms = self._limit_ms or self._read_limit_ms(alive - silent)
         if unfenced := silent & alive:
             print_message(

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from kcli.client.model import Partition
 from kcli.printing import print_result
-from tests.support.apache_kafka.kafka_releases import ZOOKEEPER_RELEASE, ReleaseCluster
+from tests.support.apache_kafka.kafka_releases import ReleaseCluster
 from tests.support.servers.broker import RunningKcli
 from tests.support.waiting import SLOW_STEP_S, until
 from tests.support.workloads.clients import consume, produce
@@ -64,8 +64,7 @@ def check_unfenced_broker(version: str, directory: Path) -> None:
         for topic, result in results.items():
             assert LIVE in _partition(cluster, topic).replicas, f"the only live replica was deleted: {result}"
             assert b"The controller has fenced" in result.stderr, f"the command began after the fencing: {result}"
-            # With ZooKeeper, a cancellation is a reassignment to the original replicas, which waits for them.
-            assert result.returncode == (0 if (version, topic) == (ZOOKEEPER_RELEASE, "cancelled") else 1), result
+            assert result.returncode == 1, result
             assert [record.value for record in consume(bootstrap, topic, partition=0)] == VALUES
     print_result(f"{version}: execute, apply and cancel keep the live replica while a crashed broker is not fenced")
 

@@ -136,11 +136,11 @@ def _recreate_partitions(cluster: HostsCluster, topics: Sequence[Topic]) -> None
     names = [topic.name for topic in topics]
     with admin_client.connect(connection(cluster)) as admin:
         fencing_guard = fencing.FencingGuard(admin)
-        replicas = None
-        while replicas is None:
-            targets = lost_partitions.new_replicas(topics, [broker.id for broker in admin.describe_cluster().brokers])
-            replicas = fencing_guard.check(targets, partitions_of(admin.describe_topics(names)), moves={})
-        fencing.reassign(admin, replicas)
+        checked = None
+        while checked is None:
+            replicas = lost_partitions.new_replicas(topics, [broker.id for broker in admin.describe_cluster().brokers])
+            checked = fencing_guard.check(replicas, partitions_of(admin.describe_topics(names)), moves={})
+        fencing.reassign(admin, checked)
         with Wait("the partitions to get leaders"):
             while leaderless := lost_partitions.leaderless(admin.describe_topics(names), replicas):
                 if polling.has_timed_out():

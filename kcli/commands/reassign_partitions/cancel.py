@@ -114,7 +114,7 @@ def _visible_partitions(admin: Admin, topics: Collection[str]) -> Mapping[TopicP
 def _cancel_reassignments(admin: Admin, checked: fencing.CheckedTargets) -> Outcome:
     responses = fencing.reassign(admin, checked)
     rejected = {partition: error for partition, error in responses.items() if error is not None}
-    return Outcome([partition for partition in checked if partition not in rejected], rejected)
+    return Outcome([partition for partition in checked.targets if partition not in rejected], rejected)
 
 
 def _clear_throttles(

@@ -41,3 +41,10 @@ def survivors_of_request(
         if remaining := survivors(described.replicas, described.isr, target):
             brokers[partition] = remaining
     return brokers
+
+
+def needs_new_replicas(partition: Partition, move: Reassignment, down: Collection[int]) -> bool:
+    """Whether the failure of a broker has left a moving partition with only new replicas in sync."""
+    original = {*replicas_if_cancelled(move)}
+    in_sync = {*partition.isr}.difference(down)
+    return bool(in_sync) and in_sync.isdisjoint(original) and not original.isdisjoint(down)

@@ -163,13 +163,13 @@ class Run:
         decision = reconcile.decide(self._goal, previous, cluster, time_ms)
         requested = decision.actions.targets
         checked = self._fencing_guard.without_awaited(requested, cluster.partitions, cluster.moves)
-        self.decision = decision.postponing(requested.keys() - checked.keys(), previous)
+        self.decision = decision.postponing(requested.keys() - checked.targets.keys(), previous)
         self.state = self.decision.state
         self._report(previous, cluster)
         actions = self.decision.actions
         self._record_claims()
         if has_waited:
-            self._warn_of_min_isr(actions.cancel, cluster)
+            self._warn_of_min_isr([tp for tp in actions.cancel if tp not in checked.rejected], cluster)
         self._cancel(actions.cancel, actions.cancel_relocations, checked)
         for changes in actions.config_changes:
             self._change_throttles(changes, previous.throttle)
@@ -306,7 +306,7 @@ class Run:
         self.state = self.state.after_sending(sent)
         responses = self._request_directories(starts)
         is_relocating = any(start.copy.relocating and not responses[start.copy.topic_partition] for start in starts)
-        reassigned = [partition for partition in sent if partition in checked and not responses[partition]]
+        reassigned = [partition for partition in sent if partition in checked.targets and not responses[partition]]
         reassign = cordons.reassign_after_lift if self._lifts_cordon else fencing.reassign
         rejection = None
         try:

@@ -96,6 +96,14 @@ def test_a_cancellation_keeps_the_only_live_replica(story, reassign, half_moved,
     assert (code, story.replicas("t"), errors.count(WAITING)) == (1, [(0, 1, 2)], 1)
 
 
+@pytest.mark.parametrize("line", CANCELLATIONS)
+def test_that_cancellation_is_never_sent_because_not_every_controller_rejects_it(story, reassign, half_moved, line):
+    half_moved(2)
+    story.cluster.kill_broker(2)
+    story.requests.clear()
+    assert (reassign(line)[0], story.sent("alter_partition_reassignments")) == (1, [])
+
+
 def test_stop_warns_of_min_insync_replicas_after_the_fencing(story, reassign, half_moved):
     half_moved(3, 2)
     story.cluster.configs["topic", "t"][MIN_ISR] = "2"
