@@ -156,6 +156,16 @@ async def test_a_silent_coordinator_is_left_as_soon_as_it_is_fenced(bootstrap):
     assert seconds < FENCING_S + 4
 
 
+async def test_records_do_not_expire_while_their_leader_acknowledges_earlier_ones():
+    story = Story()
+    configs = {"delivery.timeout.ms": "3000", "request.timeout.ms": "2000"}
+    await story.start([[1]], bytes_per_s=40_000, **configs)
+    seconds = await story.produce(bytes(20_000), [0] * 16)
+    await story.close()
+    assert seconds > 6
+    assert (story.stored_counts(), story.failed) == ([16], [])
+
+
 async def test_a_slow_coordinator_is_not_left():
     story = Story()
     await story.start([[1, 2, 3]], **{"transactional.id": "import"})

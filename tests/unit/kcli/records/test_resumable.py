@@ -111,6 +111,23 @@ def test_rejected_record_stops_only_its_partition_and_write_can_resume() -> None
         assert writer.read_back(starts)[T0].count == 8
 
 
+def test_a_batch_is_halved_to_find_an_invalid_record_that_the_broker_does_not_identify() -> None:
+    invalid = ErrorCode.INVALID_RECORD.value
+    with LogCluster({"t": 1}, troubles=[invalid, None, invalid]) as cluster, process(cluster) as writer:
+        writer.starts([T0])
+        rejected = writer.write_until_rejected({T0: BATCHES[:1]})[T0]
+        assert (rejected.delivered, list(rejected.reasons), cluster.values()) == (1, [1], VALUES[:1])
+
+
+def test_an_error_that_is_not_about_records_fails_the_write() -> None:
+    denied = ErrorCode.TOPIC_AUTHORIZATION_FAILED.value
+    with LogCluster({"t": 1}, troubles=[denied]) as cluster, process(cluster) as writer:
+        writer.starts([T0])
+        with pytest.raises(Failure, match="Cannot produce to t-0: Topic authorization failed"):
+            writer.write_until_rejected({T0: BATCHES})
+        assert cluster.values() == []
+
+
 def test_rejected_batch_that_cannot_be_split_fails_as_a_whole() -> None:
     undecodable = BATCHES[1]._replace(codec=GZIP)
     with (

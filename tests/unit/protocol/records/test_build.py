@@ -1,5 +1,6 @@
 """Building record batches, compared with kafka-python's builder and with batches that Apache Kafka wrote."""
 
+from random import Random
 from typing import Any
 
 import pytest
@@ -9,6 +10,7 @@ from kafka.record.default_records import DefaultRecordBatch, DefaultRecordBatchB
 
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import Record
+from tests.support.sample_data.random_records import random_records
 from tests.support.sample_data.record_strategies import RECORD
 
 NOW = 1_700_000_000_000
@@ -104,3 +106,25 @@ def test_a_batch_that_gets_log_append_time_keeps_its_base_timestamp() -> None:
     build.restamp_append_time(data, NOW + 9, at=6)
     head = batch.verify(data, 6)
     assert (head.base_timestamp, head.max_timestamp, head.timestamp_type, head.codec) == (NOW, NOW + 9, 1, batch.ZSTD)
+
+
+@pytest.mark.parametrize(("sequence", "expected"), [(-1, -1), (0, 2), (batch.MAX_SEQUENCE, 1)])
+def test_a_part_of_a_batch_keeps_its_records_offsets_and_sequence_numbers(sequence: int, expected: int) -> None:
+    records = random_records(Random(1), 6, NOW, first_offset=10)
+    whole = batch.header(build.build(records, base_offset=10, base_sequence=sequence))
+    part = build.cut(whole, records[2:5], 12, 15)
+    head = batch.verify(part)
+    assert (head.base_offset, head.next_offset, head.base_sequence) == (12, 15, expected)
+    assert list(body.of_batch(part)) == records[2:5]
+
+
+def test_an_empty_batch_takes_up_its_offsets() -> None:
+    head = batch.verify(build.empty(10, 15, leader_epoch=3))
+    assert (head.base_offset, head.next_offset, head.partition_leader_epoch, head.count) == (10, 15, 3, 0)
+
+
+def test_taking_a_batch_out_of_its_transaction_changes_nothing_else() -> None:
+    records = random_records(Random(1), 3, NOW)
+    options = {"codec": batch.LZ4, "producer_id": 7, "producer_epoch": 1, "base_sequence": 5}
+    transactional = build.build(records, transactional=True, **options)
+    assert build.without_transaction(transactional) == build.build(records, **options)

@@ -127,6 +127,25 @@ def test_compaction_worker_is_not_stopped_after_its_last_result() -> None:
     assert (ended, workers.stopped) == ([None], False)
 
 
+def test_a_record_that_is_truncated_during_a_round_supersedes_nothing() -> None:
+    disk = new_disk()
+    log = filled(disk, put(("a", "1")), put(("a", "2")))
+    workers, ended = ManualWorkers(disk), list[Exception | None]()
+    cleaning = CompactionRound(log, 0, NOW, RoundLimits(1 << 20, float("inf")), "one")
+    cleaning.begin(workers, ended.append)
+    rewritten_segment = next(workers.results)
+    log.truncate_to(1)
+    workers.on_result(rewritten_segment)
+    assert (found(log), cleaning.cleaned_to, ended) == ([(0, "a", "1")], 0, [None])
+    assert not [name for name in disk.list(DIRECTORY) if name.endswith(".cleaned")]
+
+
+def test_the_last_batch_stays_without_records_so_that_consumers_reach_the_end() -> None:
+    log = filled(new_disk(), put(("a", "1")), put(("a", None)))
+    compacted(log, now=NOW + 1000, cleaned_to=compacted(log))
+    assert heads(log) == [(1, 1, 0, False)]
+
+
 def test_only_closed_segments_are_compacted() -> None:
     log = filled(new_disk(), put(("a", "1")))
     log.append(put(("a", "2")), 0, NOW)

@@ -78,11 +78,12 @@ def test_a_segment_rolls_after_segment_ms_by_its_timestamps() -> None:
     assert bases(log) == [0, 2]
 
 
-def test_a_segment_without_timestamps_rolls_by_the_wall_clock() -> None:
+@pytest.mark.parametrize("is_idempotent", [False, True])
+def test_a_segment_without_timestamps_rolls_by_the_wall_clock(is_idempotent: bool) -> None:
     log = open_log(new_disk(), segment_ms=1000)
-    for now in (0, 1000, 1001):
-        log.append(records(1, at=-1), 0, NOW + now)
-    assert bases(log) == [0, 2]
+    for sequence, now in enumerate((0, 1000, 1001, 2001, 2002)):
+        log.append(idempotent(7, sequence, at=-1) if is_idempotent else records(1, at=-1), 0, NOW + now)
+    assert bases(log) == [0, 2, 4]
 
 
 def test_segment_jitter_ms_makes_rolls_earlier() -> None:
@@ -330,6 +331,15 @@ def test_retention_by_time_uses_the_largest_timestamp_even_of_the_active_segment
     assert bases_after_retention(log, now=1900) == [1, 2]
     assert bases_after_retention(log, now=1901) == [3]
     assert (log.log_start_offset, log.leo) == (3, 3)
+
+
+@pytest.mark.parametrize("limit", ["retention_ms", "retention_bytes"])
+@pytest.mark.parametrize(("policy", "expected"), [("compact", [0, 1, 2]), ("compact,delete", [3]), ("delete", [3])])
+def test_retention_applies_only_if_the_cleanup_policy_has_delete(limit: str, policy: str, expected: list[int]) -> None:
+    log = open_log(new_disk(), segment_bytes=90, cleanup_policy=frozenset(policy.split(",")), **{limit: 0})
+    for key in (b"a", b"b", b"c"):
+        log.append(records(1, key=key), 0, NOW)
+    assert bases_after_retention(log, now=5000) == expected
 
 
 def test_retention_never_passes_the_high_watermark() -> None:

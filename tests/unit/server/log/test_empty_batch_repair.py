@@ -68,3 +68,8 @@ def test_startup_repair_of_empty_batches_skips_log_dirs_marked_as_already_repair
     node = stopped_node(batches, is_from_old_version=False)
     start(node)
     assert node.disk.read(SEGMENT) == b"".join(batches)
+
+
+def test_the_offset_index_has_the_positions_of_the_repaired_segment() -> None:
+    node = stopped_node([compressed_empty_batch(0, batch.GZIP), full_batch(1)])
+    assert list(start(node).get("orders", 0).segments[0].offsets.positions) == [batch.HEADER_SIZE]

@@ -139,6 +139,7 @@ def test_a_raft_leader_appends_several_batches_without_producer() -> None:
     log = open_log(new_disk())
     control = bytearray(build.build([Record(0, NOW, b"\0\0\0\2", b"\0\0")], control=True))
     assert log.append(control + records(2), 3, NOW, origin=AppendOrigin.RAFT_LEADER) == Appended(0, 2, -1, 0, False)
+    assert [head.partition_leader_epoch for _, head in batch.headers(content(log))] == [3, 3]
     assert rejection_code(log, idempotent(1, 0), AppendOrigin.RAFT_LEADER) is ErrorCode.INVALID_RECORD
     assert rejection_code(log, records(1)[:-1], AppendOrigin.RAFT_LEADER) is ErrorCode.INVALID_RECORD
 
@@ -294,6 +295,8 @@ def test_every_read_agrees_with_a_linear_search(seed: int) -> None:
         expected = reference_read(log, batches, offset, max_bytes, end, minimum_one)
         assert bytes(result.data) == b"".join(expected), (seed, offset, max_bytes, end, minimum_one)
         assert result.next_offset >= (batch.header(expected[-1]).next_offset if expected else offset)
+        unread = log.find_batches(offset, max_bytes, end, minimum_one=minimum_one, at_once=0)
+        assert bytes(unread.data) == b"".join(expected)
         offset = result.next_offset if result.next_offset < log.leo else 0
 
 

@@ -346,16 +346,17 @@ def test_recovery_replaces_stale_leader_epoch_checkpoint_entries_from_the_log() 
     assert again.epochs.entries == [(0, 0), (1, 3), (2, 6)]
 
 
-def test_pre_0_11_message_format_is_rejected_and_the_file_is_kept() -> None:
+@pytest.mark.parametrize("earlier_batches", [b"", bytes(records(1))], ids=["first", "after a batch"])
+def test_pre_0_11_message_format_is_rejected_and_the_file_is_kept(earlier_batches: bytes) -> None:
     disk = new_disk()
     disk.make_dirs(DIRECTORY)
     message = bytes([1, 0]) + bytes(8) + b"\xff\xff\xff\xff" + b"\0\0\0\1v"
     data = bytes(8) + (len(message) + 4).to_bytes(4, "big") + zlib.crc32(message).to_bytes(4, "big") + message
-    overwrite(disk, path(0), data + data + data)
+    overwrite(disk, path(0), earlier_batches + 3 * data)
     with pytest.raises(Rejected) as rejection:
         open_log(disk)
     assert rejection.value.code is ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT
-    assert disk.size(path(0)) == 3 * len(data)
+    assert disk.size(path(0)) == len(earlier_batches) + 3 * len(data)
 
 
 def kafka_fixture(name: str) -> tuple[MemoryDisk, dict[str, bytes]]:

@@ -104,3 +104,14 @@ def test_a_disk_failure_during_a_truncation_fences_the_log() -> None:
     disk.fail(5, "sync_dir")
     owner.do()
     assert (log.failed, owner.errors, owner.jobs) == (True, [5], [])
+
+
+def test_batches_that_were_found_before_a_truncation_are_not_read_from_their_successors() -> None:
+    log = open_log(new_disk())
+    for _ in range(2):
+        log.append(records(size=5000), 0, NOW)
+    unread = log.find_batches(1, 1 << 20, log.leo, at_once=0).data
+    log.truncate_to(1)
+    log.append(records(size=5000, key=b"successor"), 1, NOW)
+    with pytest.raises(Rejected, match="was truncated"):
+        unread.read(0, len(unread))

@@ -120,7 +120,9 @@ async def _all(reader: asyncio.StreamReader, size: int) -> bytes:
 
 
 def replace_the_end(log: PartitionLog) -> None:
+    kept_batches = bytes(log.read(0, log.size, 15).data)
     log.truncate_to(15)  # the sockets already hold the batches that follow
+    assert log.files.disk.read(log.segments.active.log_path) == kept_batches
     for _ in range(RECORDS):
         log.append(records(size=RECORD_BYTES, key=b"another"), 1, NOW)
 

@@ -60,6 +60,29 @@ def test_transaction_v2_bumps_the_producer_epoch_when_it_ends() -> None:
     """)
 
 
+def test_a_late_end_txn_of_the_previous_epoch_does_not_end_the_next_transaction() -> None:
+    run_script("""
+        init t                      -> 1000/0
+        add2 t 1000/0 a-0           -> ok
+        commit2 t 1000/0            -> 1000/1; markers COMMIT 1000/1 for a-0
+        complete t                  -> ok
+        add2 t 1000/1 a-0           -> ok
+        commit2 t 1000/0            -> PRODUCER_FENCED
+        abort2 t 1000/0             -> PRODUCER_FENCED
+        t                           -> Ongoing 1000/1 a-0
+    """)
+
+
+def test_a_producer_that_missed_the_response_to_end_txn_gets_its_new_epoch() -> None:
+    run_script("""
+        init t                      -> 1000/0
+        add2 t 1000/0 a-0           -> ok
+        commit2 t 1000/0            -> 1000/1; markers COMMIT 1000/1 for a-0
+        complete t                  -> ok
+        init t after 1000/0         -> 1000/1
+    """)
+
+
 def test_transaction_v2_can_abort_a_transaction_that_has_not_begun() -> None:
     """KIP-890: the coordinator may not know about the writes that the producer attempted."""
     run_script("""
@@ -216,6 +239,10 @@ def test_a_producer_aborted_at_its_last_epoch_continues_with_a_new_id() -> None:
         abort2 t 1000/32766         -> 1001/0
         add2 t 1001/0 a-0           -> ok
         commit2 t 1001/0            -> 1001/1; markers COMMIT 1001/1 for a-0
+    """)
+    run_script(f"""{aborted}
+        abort2 t 1000/32766         -> 1001/0
+        init t after 1000/32766     -> 1001/0
     """)
     run_script(f"""{aborted}
         init t after 1000/32765     -> PRODUCER_FENCED

@@ -39,6 +39,13 @@ def test_legacy_messages_decode_to_the_original_records(magic: int, codec: int, 
     assert read(data[:-1]) == (records[:-1] if codec == NONE else records[:4]), "a broker cut the last one off"
 
 
+@pytest.mark.parametrize("magic", [0, 1])
+def test_a_response_may_end_at_any_byte_of_a_legacy_message(magic: int) -> None:
+    whole, last = messages(magic, NONE), messages(magic, GZIP, 4)
+    for size in range(len(last)):
+        assert read(whole + last[:size]) == expected(magic)
+
+
 def test_record_batches_and_legacy_messages_can_be_interleaved() -> None:
     """A topic's message.format.version may have gone up and down."""
     open_batch = OpenBatch(NOW)

@@ -1,6 +1,7 @@
 """Record batch encoding and decoding matches kafka-python, on both the fast and the slow code paths."""
 
 import contextlib
+import re
 import struct
 from itertools import pairwise
 
@@ -325,3 +326,18 @@ def test_a_leading_zero_is_found_in_any_key_or_value(entries: list[tuple[bytes |
         batch.add(key, value, (), 0)
     expected = any(field and field[0] == 0 for entry in entries for field in entry)
     assert has_leading_zero(bytes(batch.close(0).pieces()[1])) == expected
+
+
+@pytest.mark.parametrize("size", [1, 100, 5000, 10_000])
+def test_a_byte_search_returns_the_records_that_contain_its_matches(size: int) -> None:
+    """The other records are skipped by their lengths, which take one to three bytes."""
+    keys = [None, b"needle", None, None, b"needle needle", b"needle", None]
+    entries: list[RecordFields] = [(key, b"x" * size, (), later) for later, key in enumerate(keys)]
+    matches = block(raw(built(entries))).records_at(lambda data: [hit.start() for hit in re.finditer(b"needle", data)])
+    assert matches == [record for record in records(entries) if record.key]
+
+
+@pytest.mark.parametrize("index", [None, 0, 1, 50, 99])
+def test_a_leading_zero_is_found_among_values_of_equal_size(index: int | None) -> None:
+    values = [b"\0a" if number == index else b"a\0" for number in range(100)]
+    assert has_leading_zero(values_batch(values, later=10_000).body) == (index is not None)

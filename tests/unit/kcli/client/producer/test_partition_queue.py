@@ -98,7 +98,7 @@ def test_duplicate_sequence_number_counts_as_delivered() -> None:
     assert queue.is_empty
 
 
-def test_a_retry_waits_longer_each_time() -> None:
+def test_a_retry_waits_longer_each_time_up_to_retry_backoff_max_ms() -> None:
     queue = outbox(1)
     now = 0.0
     for wait in (10, 20, 40, 40):
@@ -106,6 +106,7 @@ def test_a_retry_waits_longer_each_time() -> None:
         queue.on_error(batch, ErrorCode.NOT_LEADER_OR_FOLLOWER, now)
         assert taken(queue, now + wait - 1) == []
         now += wait
+    assert taken(queue, now) == [batch]
 
 
 def test_batch_fails_when_retries_are_exhausted() -> None:
@@ -247,6 +248,25 @@ def test_splitting_a_possibly_written_batch_never_assigns_new_sequence_numbers()
     halves = taken(queue, 200)
     assert numbers(halves) == [(0, 0), (0, 2)]
     assert [queue.on_error(half, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 200) for half in halves] == [FAILED, FAILED]
+
+
+def test_half_of_a_possibly_written_batch_waits_for_the_other_half_without_using_its_retries() -> None:
+    queue = outbox(4, config=CONFIGS._replace(retries=1))
+    for now_ms, error in ((0, ErrorCode.NETWORK_EXCEPTION), (100, ErrorCode.MESSAGE_TOO_LARGE)):
+        queue.on_error(*taken(queue, now_ms), error, now_ms)
+    first, second = taken(queue, 200)
+    assert queue.on_error(first, ErrorCode.NOT_ENOUGH_REPLICAS, 200) is AGAIN
+    assert queue.on_error(second, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, 200) is AGAIN
+    assert taken(queue, 300) == [first, second]
+    queue.on_delivered([first])
+    assert queue.on_error(second, ErrorCode.NOT_ENOUGH_REPLICAS, 300) is AGAIN
+
+
+@pytest.mark.parametrize("error", [ErrorCode.INVALID_PRODUCER_EPOCH, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER])
+def test_a_transactional_batch_fails_instead_of_getting_another_epoch(error: int) -> None:
+    queue = outbox(1, config=CONFIGS._replace(transactional_id="x"))
+    (batch,) = taken(queue)
+    assert queue.on_error(batch, error, 0) is FAILED
 
 
 def test_single_record_batch_fails_on_message_too_large() -> None:

@@ -17,14 +17,17 @@ from kcli.client.producer.partitioner import partition_for_key
 from kcli.client.producer.sender import AMPLE_BYTES, EASE_MS, FailedRecords
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli_protocol.records import body
+from kcli_protocol.records.batch import CODECS, Record, verify
 from tests.support.fake_brokers.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
 from tests.support.fake_brokers.senders import VALUES, Sender, sender
 from tests.support.fake_brokers.unhurried import Unhurried
+from tests.support.sample_data.random_records import random_records
 from tests.support.servers.nodes import HOST
 from tests.support.thorough import seeds
 from tests.support.waiting import free_port, until
 
 INVALID_RECORD, NOT_ENOUGH_REPLICAS = 87, 19
+INVALID_PRODUCER_EPOCH = 47
 # These configs disable the timers, so that a wait that nothing else ends outlasts the test's timeout.
 NO_TIMERS = {"connections.max.idle.ms": "-1", "metadata.max.age.ms": "3600000"}
 
@@ -66,6 +69,7 @@ def test_values_arrive_in_order(acks: str) -> None:
         [MOVE, None, MOVE, None, LOSE, MOVE],
         [None, FORGET, None, FORGET],
         [LOSE, MOVE, DROP, 5, 56],
+        [INVALID_PRODUCER_EPOCH],
     ],
     ids=str,
 )
@@ -317,6 +321,40 @@ def test_records_sent_in_bulk_reach_their_partitions_unchanged_and_in_order(seed
         ]
 
 
+@pytest.mark.parametrize("max_message_bytes", [1 << 20, 1000], ids=["whole", "split"])
+@pytest.mark.parametrize("codec", ["none", "lz4"])
+@pytest.mark.parametrize("way", ["one by one", "values", "keys", "keys headers", "keys timestamps_ms", "headers"])
+def test_each_field_of_a_record_survives_each_way_of_sending_it(way: str, codec: str, max_message_bytes: int) -> None:
+    """A way lists the columns that a chunk has besides its values. They decide how the producer encodes it."""
+    offsets, timestamps, keys, values, headers = zip(
+        *random_records(random.Random(1), 250, 5000, keys=[b"a", b"bc"]), strict=True
+    )
+    columns = {"keys": keys, "headers": headers, "timestamps_ms": timestamps}
+    if way != "one by one":
+        columns = {name: column for name, column in columns.items() if name in way.split()}
+    chunk = RecordChunk([value or b"" for value in values] if way == "values" else values, **columns)
+    records = [
+        Record(offset, timestamp or 1000, key, value, record_headers or ())
+        for offset, value, key, record_headers, timestamp, _ in zip_longest(offsets, *chunk)
+    ]
+    with (
+        LogCluster({"t": 1}, max_message_bytes=max_message_bytes) as cluster,
+        sender(cluster, batch_size="3000", compression_type=codec) as producer,
+    ):
+        if way == "one by one":
+            for record in records:
+                producer.producer.send("t", record.key, record.value, record.headers, timestamp_ms=record.timestamp)
+        else:
+            producer.producer.send_chunk("t", chunk)
+        producer.producer.flush()
+    batches = [data for _, data in cluster.logs["t", 0].batches]
+    assert [record for data in batches for record in body.of_batch(data)] == records
+    for data in batches:
+        head = verify(data)
+        assert CODECS[head.codec] == codec
+        assert head.max_timestamp == max(record.timestamp for record in body.of_batch(data))
+
+
 def test_null_and_empty_values_stay_distinct() -> None:
     with LogCluster({"t": 1}) as cluster, sender(cluster) as producer:
         producer.producer.send_chunk("t", RecordChunk([b"a", b"", None]))
@@ -344,6 +382,13 @@ def test_values_without_keys_go_to_all_partitions() -> None:
     with LogCluster({"t": 4}) as cluster:
         sent(cluster)
         assert all(log.end > 50 for log in cluster.logs.values())
+
+
+def test_values_without_keys_avoid_a_partition_without_a_leader() -> None:
+    with LogCluster({"t": 2}) as cluster:
+        cluster.leaders["t", 1] = -1
+        sent(cluster)
+        assert cluster.logs["t", 0].values() == VALUES
 
 
 def test_unkeyed_batches_alternate_between_partitions() -> None:

@@ -1,5 +1,7 @@
 """Which records count as read, so that their offsets may be committed."""
 
+import pytest
+
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.fetched_chunks import BatchRules, ChunkSplitter, FetchedChunk
 from kcli.client.consumer.group.read_positions import ReadPositions
@@ -10,8 +12,9 @@ from kcli_protocol.records.build import build
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
 
-def chunk_of(partition: int, first: int, count: int) -> FetchedChunk:
-    data = memoryview(build([Record(0, 0, None, b"%d" % n) for n in range(count)], base_offset=first))
+def chunk_of(partition: int, first: int, count: int, batch_count: int = 1) -> FetchedChunk:
+    records = [Record(0, 0, None, b"%d" % n) for n in range(count)]
+    data = memoryview(b"".join(build(records, base_offset=first + n * count) for n in range(batch_count)))
     fetched = FetchedPartition("t", partition, 0, -1, -1, 0, (), data)
     (chunk,) = ChunkSplitter(fetched, first, BatchRules(committed=False, check_crcs=True)).split()
     return chunk
@@ -61,3 +64,14 @@ def test_forgetting_a_partition_discards_its_buffered_records_and_its_position()
     reading.forget([T0])
     assert reading.next_chunk() is None
     assert reading.position(T0, 3) == 3
+
+
+@pytest.mark.parametrize(("forgotten", "expected"), [(T0, []), (T1, [1, 2, 3])])
+def test_the_rest_of_a_partly_returned_chunk_is_discarded_only_with_its_partition(
+    forgotten: TopicPartition, expected: list[int]
+) -> None:
+    reading = ReadPositions()
+    reading.add([chunk_of(0, 0, 2, batch_count=2)])
+    reading.next_records(1)
+    reading.forget([forgotten])
+    assert [record.offset for _, record in reading.next_records(10)] == expected

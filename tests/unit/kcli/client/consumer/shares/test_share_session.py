@@ -56,6 +56,16 @@ def test_explicit_renewal_is_sent_in_share_acknowledge_not_share_fetch() -> None
     )
 
 
+def test_final_request_waits_for_the_pending_fetch() -> None:
+    session = opened(PLACE)
+    session.records_of(PLACE).acquire(0, 1)
+    assert session.next_request(0, wants_records=True, renewal_is_supported=True)
+    session.records_of(PLACE).acknowledge(0, 1, ACCEPT)
+    assert session.final_request() is None
+    session.on_response()
+    assert session.final_request() == ShareAcknowledge(FINAL, {PLACE: (Acknowledgement(0, 1, ACCEPT),)})
+
+
 def test_final_request_of_a_share_session_omits_lock_renewals() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 1)
