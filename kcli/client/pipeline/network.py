@@ -657,9 +657,11 @@ class Network:
 
     def flush(self) -> None:
         """Send as much as the sockets accept."""
+        if not self._to_flush:
+            return
         for connection in list(self._to_flush):
             try:
-                if connection.has_unsent_data:
+                if connection in self._to_flush:  # a callback of an earlier connection may have closed it
                     connection.flush()
                     self._update_selector(connection)
             except ConnectionLost:
