@@ -173,3 +173,12 @@ def test_with_append_time_every_record_has_the_timestamp_of_the_batch() -> None:
     build.restamp_append_time(data, NOW + 5000)
     assert batch.verify(data).timestamp_type == 1
     assert {record.timestamp for record in body.of_batch(data)} == {NOW + 5000}
+
+
+def test_a_stored_batch_that_is_incomplete_at_any_byte_is_rejected() -> None:
+    data = plain()
+    for end in range(len(data), 2 * len(data)):
+        with pytest.raises(Rejected):
+            batch.verify(data + data, len(data), end)
+        with pytest.raises(Rejected):
+            list(body.of_batch((data + data)[:end], len(data)))

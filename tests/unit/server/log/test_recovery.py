@@ -88,6 +88,17 @@ def test_after_a_kill_no_written_record_is_missing() -> None:
     assert state(reopened(log, disk, clean=False, **SMALL)) == state(log)
 
 
+@pytest.mark.parametrize("base_offset", [6, 1 << 40], ids=["repeated", "beyond the index"])
+def test_a_batch_with_a_corrupt_base_offset_is_removed(base_offset: int) -> None:
+    """The CRC does not cover the base offset."""
+    disk = new_disk()
+    log = filled(disk)
+    before = content(log)
+    overwrite(disk, path(6), base_offset.to_bytes(8), at=88)
+    again = reopened(log, disk, clean=False, **SMALL)
+    assert (again.leo, content(again)) == (7, before[:-88])
+
+
 def test_an_incomplete_batch_at_the_end_is_removed() -> None:
     disk = new_disk()
     log = filled(disk)

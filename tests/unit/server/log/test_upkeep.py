@@ -61,6 +61,17 @@ def test_next_cleaner_checkpoint_has_the_offset_that_compaction_reached() -> Non
     assert node.disk.read(f"{ONE}/cleaner-offset-checkpoint") == b"0\n0\n"
 
 
+def test_records_that_replace_truncated_ones_do_not_count_as_compacted() -> None:
+    dirs = Node(ONE).started()
+    log = dirs.create_log("t", 0, TOPIC, CONFIGS)
+    for _ in range(3):
+        log.append(records(1), 0, NOW)
+    log.flush()
+    dirs.dir_of(log).note_cleaned(log, 3)
+    log.truncate_to(1)
+    assert dirs.dir_of(log).cleaned_to(log) == 1
+
+
 def test_all_dirty_logs_are_compacted_one_after_the_other() -> None:
     node = Node(ONE)
     dirs = node.started()

@@ -63,6 +63,19 @@ def test_epoch_removed_by_compaction_is_not_reported_as_truncation() -> None:
         assert (consumer.until(T0, 100), consumer.notices) == (NEW, [])
 
 
+def test_epoch_removed_by_retention_is_not_reported_as_truncation() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
+        read_two_epochs(cluster, consumer)
+        del cluster.logs[T0].batches[-1]
+        cluster.log_start[T0] = 60
+        cluster.elect_unclean(T0, 60, [batch(NEW)])
+        assert (consumer.until(T0, 100), consumer.notices) == (NEW, [])
+
+
+def test_an_unknown_end_of_the_epoch_is_not_a_truncation() -> None:
+    assert not is_truncated(LogPosition(50, 1, is_exact=True), EpochEnd(0))
+
+
 def test_records_replaced_by_an_older_leader_epoch_raise_log_truncated() -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster, {"auto.offset.reset": "none"}) as consumer:
         read_two_epochs(cluster, consumer)

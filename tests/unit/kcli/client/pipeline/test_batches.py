@@ -341,3 +341,11 @@ def test_a_byte_search_returns_the_records_that_contain_its_matches(size: int) -
 def test_a_leading_zero_is_found_among_values_of_equal_size(index: int | None) -> None:
     values = [b"\0a" if number == index else b"a\0" for number in range(100)]
     assert has_leading_zero(values_batch(values, later=10_000).body) == (index is not None)
+
+
+def test_a_keyed_record_that_does_not_fit_leaves_the_batch_unchanged() -> None:
+    chunk = encoding.RecordChunk([bytes(100)], [b"key"])
+    batch = OpenBatch(START_MS)
+    assert batch.add_keyed(chunk, [0], START_MS, 200, "first") == 1
+    assert batch.add_keyed(chunk, [0], START_MS + 1, 200, "second") == 0
+    assert (batch.count, batch.max_ms, batch.marks) == (1, START_MS, [("first", [0])])

@@ -317,3 +317,9 @@ def test_empty_assignment_is_announced_and_revoked_like_any_other() -> None:
         StopReading(frozenset()),
         JoinGroup("me", ("t",)),
     ]
+
+
+def test_a_rebalance_during_sync_group_leads_to_another_join() -> None:
+    member = joining()
+    member.on_joined(0, JoinResult(0, ME, False, ()))
+    assert member.on_synced(0, ErrorCode.REBALANCE_IN_PROGRESS, b"") == [JoinGroup("me", ("t",))]

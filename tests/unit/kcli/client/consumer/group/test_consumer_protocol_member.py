@@ -15,6 +15,7 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_configs import CONSUMER, GroupConfig
 from kcli.client.consumer.group.group_requests import MemberEpoch
 from kcli.client.model import TopicPartition
+from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
 
 CONFIGS = GroupConfig("g", reset="earliest", protocol=CONSUMER)
@@ -167,3 +168,18 @@ def test_leaving_member_with_stale_epoch_refreshes_it_and_commits() -> None:
     assert member.on_commit(20, stale, {T0: 12, T1: 13}) == [report(1, T0, T1)]
     member.on_consumer_heartbeat(30, 0, None, 2, BEAT_MS, frozenset({T0, T1}))
     assert member.on_time(member.next_ms) == [CommitOffsets(at(2), {T0: 12, T1: 13})]
+
+
+def test_a_failed_offset_fetch_is_repeated_instead_of_resetting_the_offset() -> None:
+    member = joined()
+    member.on_consumer_heartbeat(0, 0, None, 2, BEAT_MS, frozenset({T0, T1, T2}))
+    assert member.on_committed_offsets(0, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, {T2: -1}) == []
+    assert member.on_time(CONFIGS.backoff_ms) == [FetchOffsets((T2,))]
+
+
+def test_a_partition_is_not_given_up_before_its_failed_commit_is_repeated() -> None:
+    member = joined()
+    member.mark_read({T1: 15})
+    (commit,) = member.on_consumer_heartbeat(0, 0, None, 1, BEAT_MS, frozenset({T0}))
+    assert member.on_commit(0, {T1: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS}, {T1: 15}) == []
+    assert member.on_time(CONFIGS.backoff_ms) == [commit] == [CommitOffsets(at(1), {T1: 15})]

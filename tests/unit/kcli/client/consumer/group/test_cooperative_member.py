@@ -18,6 +18,7 @@ from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import JoinResult, MemberEpoch
 from kcli.client.consumer.group.member_metadata import COOPERATIVE, encode_assignment
 from kcli.client.model import TopicPartition
+from kcli_protocol.errors import ErrorCode
 
 CONFIGS = GroupConfig("g", reset="earliest", assignors=(COOPERATIVE,))
 T0, T1, T2 = (TopicPartition("t", number) for number in range(3))
@@ -94,3 +95,21 @@ def test_leaving_member_stops_waiting_for_the_rebalance_after_a_timeout() -> Non
     member.leave(10)
     assert member.next_ms == 10 + LEAVE_MS
     assert member.on_time(member.next_ms) == [CommitOffsets(at(1), {T0: 12})]
+
+
+def test_a_failed_sync_group_revokes_nothing() -> None:
+    member = stable()
+    member.on_heartbeat(0, ErrorCode.REBALANCE_IN_PROGRESS)
+    joined(member, 2)
+    assert member.on_synced(0, ErrorCode.REBALANCE_IN_PROGRESS, b"") == [
+        JoinGroup("me", ("t",), frozenset({T0, T1}), 2)
+    ]
+
+
+def test_a_failed_offset_fetch_is_repeated_instead_of_resetting_the_offset() -> None:
+    member = stable()
+    member.on_heartbeat(0, ErrorCode.REBALANCE_IN_PROGRESS)
+    joined(member, 2)
+    member.on_synced(0, 0, encode_assignment([T0, T1, T2]))
+    assert member.on_committed_offsets(0, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, {}) == []
+    assert member.on_time(CONFIGS.backoff_ms) == [FetchOffsets((T2,))]
