@@ -18,6 +18,13 @@ from tests.support.workloads.clients import consume, produce
 LIVE, THROTTLED, CRASHING = 0, 1, 2
 COMMAND_S = 180
 FETCH_BYTES = 20_000
+# The sessions are longer than kcli's default wait, so it has to read them. A busy machine also needs the time.
+BROKER_CONFIGS = {
+    "broker.session.timeout.ms": "36000",
+    "zookeeper.session.timeout.ms": "36000",
+    "replica.lag.time.max.ms": "120000",
+    "replica.fetch.max.bytes": str(FETCH_BYTES),
+}
 VALUES = [os.urandom(10_000) for _ in range(300)]
 PLANS = {"executed": [CRASHING], "applied": [CRASHING], "cancelled": [LIVE, THROTTLED]}
 PREPARATION = (
@@ -34,7 +41,7 @@ COMMANDS = {
 
 
 def check_unfenced_broker(version: str, directory: Path) -> None:
-    with ReleaseCluster(version, directory, properties={"replica.fetch.max.bytes": str(FETCH_BYTES)}) as cluster:
+    with ReleaseCluster(version, directory, properties=BROKER_CONFIGS) as cluster:
         bootstrap = cluster.brokers[LIVE].bootstrap
 
         def start(line: str) -> RunningKcli:
