@@ -46,7 +46,8 @@ class ReadPositions:
             partition = batch.topic_partition
             records = batch.records()
             self._records.extend((partition, record) for record in records)
-            if not records:  # compaction has removed all its records
+            # A batch that compaction has emptied counts as read, unless an earlier record still has to be processed.
+            if not records and self.position(partition, batch.start) >= batch.start:
                 self.mark_read({partition: batch.end})
         return [self._records.popleft() for _ in range(min(max_records, len(self._records)))]
 

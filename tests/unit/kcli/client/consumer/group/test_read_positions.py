@@ -7,7 +7,7 @@ from kcli.client.consumer.fetched_chunks import BatchRules, ChunkSplitter, Fetch
 from kcli.client.consumer.group.read_positions import ReadPositions
 from kcli.client.model import TopicPartition
 from kcli_protocol.records.batch import Record
-from kcli_protocol.records.build import build
+from kcli_protocol.records.build import build, empty
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
 
@@ -18,6 +18,16 @@ def chunk_of(partition: int, first: int, count: int, batch_count: int = 1) -> Fe
     fetched = FetchedPartition("t", partition, 0, -1, -1, 0, (), data)
     (chunk,) = ChunkSplitter(fetched, first, BatchRules(committed=False, check_crcs=True)).split()
     return chunk
+
+
+@pytest.mark.parametrize(("start", "position"), [(0, 0), (3, 5)])
+def test_an_empty_batch_is_read_only_after_the_records_before_it(start: int, position: int) -> None:
+    data = memoryview(build([Record(0, 0, b"k", b"v")] * 3) + empty(3, 5, 0))
+    fetched = FetchedPartition("t", 0, 0, -1, -1, 0, (), data)
+    reading = ReadPositions()
+    reading.add(ChunkSplitter(fetched, start, BatchRules(committed=False, check_crcs=True)).split())
+    reading.next_records(500)
+    assert reading.position(T0, fetched=5) == position
 
 
 def test_a_position_advances_only_when_its_records_are_marked_as_read() -> None:
