@@ -290,7 +290,9 @@ def _waited_for_fencing(
     if plan_options.is_carried_out:
         needed |= survivors_of_plan(layout, moves)
         if planner.demoted:
-            needed |= {replicas[0] for tp, replicas in moves.items() if replicas[0] != layout.partitions[tp][0]}
+            planned = layout.after(moves)
+            affected = _pending_elections(admin, planner, planned).union(moves) & planned.partitions.keys()
+            needed |= {planned.partitions[partition][0] for partition in affected}
     return plan_options.fencing_guard.wait_for(needed & suspects)
 
 

@@ -224,6 +224,14 @@ def test_a_demotion_chooses_a_live_leader_or_fails(story, reassign, replicas, re
     assert story.replicas("t")[0][0] != 2
 
 
+@pytest.mark.parametrize("replicas", [(2, 0, 1), (2, 1, 0)])
+def test_a_demotion_passes_over_a_preferred_replica_that_has_crashed(story, reassign, replicas):
+    story.topic("t", replicas)
+    story.cluster.topics["t"][0].leader = 0
+    story.cluster.crash_broker(2)
+    assert (reassign("demote 0 --yes")[0], story.cluster.topics["t"][0].leader) == (0, 1)
+
+
 def test_a_running_demotion_elects_no_broker_that_has_crashed(story):
     story.topic("t", (0, 2))
     story.ann.apply(plan(t=[(2, 0)])._replace(demoted=(0,)), options(broker_timeout_ms=5000))
