@@ -85,7 +85,7 @@ def resolve_host(host: str, port: int = 0) -> Iterable[tuple[int, int, int, str,
             raise Failure(f"Cannot resolve {host}: {error.strerror}.") from error
         raise Failure(
             "Cannot resolve localhost: /etc/hosts lacks the line '127.0.0.1 localhost'.",
-            "Add it, or use the address itself: kcli cluster up --host 127.0.0.1",
+            "Add it, or use the address itself: --host 127.0.0.1",
         ) from error
 
 

@@ -26,7 +26,8 @@ def add_user(cluster: LocalCluster, user: str, *, renew: bool, dry_run: bool = F
     directories = cluster.directories()
     if not read_node(directories[0]).credentials:
         raise Failure(
-            "The cluster is not secured, so it has no users.", "To create a secured one: kcli cluster up --secure"
+            "The cluster is not secured, so it has no users.",
+            "To create a secured one: kcli cluster up --secure --dir NEW_DIR",
         )
     brokers = [node for node in running_nodes(directories) if node.port is not None]
     if not brokers:

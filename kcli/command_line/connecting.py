@@ -18,6 +18,7 @@ from click.core import ParameterSource
 
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection, contexts, routes, target
+from kcli.client.connection.properties import hide_secrets
 from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, invocation, protection
 from kcli.command_line.declaration import declared
@@ -284,12 +285,12 @@ def check_configs(configs: Mapping[str, str], *, has_address: bool) -> None:
     for config in unknown:
         if config.affects_connection:
             raise ConfigurationError(
-                f"Unknown config {config.name}: it looks like a misspelled address or security config",
+                f"Unknown config {hide_secrets(config.name)}: it looks like a misspelled address or security config",
                 f"Did you mean {config.suggestion}?" if config.suggestion else "Correct or remove it.",
             )
     for config in unknown[:MAX_SHOWN_CONFIGS]:
         suggestion = f". Did you mean {config.suggestion}?" if config.suggestion else ""
-        print_message(f"Ignoring unknown client config '{config.name}'{suggestion}")
+        print_message(f"Ignoring unknown client config '{hide_secrets(config.name)}'{suggestion}")
     if unknown[MAX_SHOWN_CONFIGS:]:
         print_message(f"Ignoring {len(unknown) - MAX_SHOWN_CONFIGS} more unknown configs")
     if reporters := known_configs.unloadable_reporters(configs):

@@ -87,12 +87,14 @@ LATER_OPTIONS = {
 class Hint:
     """Advice with commands that connect to a cluster. `suggestions.hint_text` adds the user's options to them.
 
-    sentence  has {} in the place of each command
-    commands  the words after `kcli`, as they are shown. {} is the value that was typed after the rejected word
-    default   stands for that value if there is none
+    sentence    has {} in the place of each command
+    commands    the words after `kcli`, as they are shown. {} is the value that was typed after the rejected word
+    default     stands for that value if there is none
+    with_value  the hint to show instead if there is one
     """
 
-    def __init__(self, sentence: str, *commands: str, default: str = "") -> None:
+    def __init__(self, sentence: str, *commands: str, default: str = "", with_value: "Hint | None" = None) -> None:
         self.sentence = sentence
         self.commands = commands
         self.default = default
+        self.with_value = with_value

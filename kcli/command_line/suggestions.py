@@ -5,10 +5,11 @@ specify the cluster, because they may run in a shell with other variables or ano
 """
 
 import os
+import re
 from collections.abc import Sequence
 
 from kcli.client.connection import Connection
-from kcli.client.connection.properties import has_secret, hide_url_passwords, is_secret
+from kcli.client.connection.properties import has_secret, hide_secrets, hide_url_passwords, is_password
 from kcli.command_line import invocation
 from kcli.command_line.conventions import Hint
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
@@ -44,7 +45,7 @@ def printable_options(options: Sequence[str]) -> tuple[str, ...]:
     pairs = [*zip(options[::2], options[1::2], strict=True)]
     if pairs and is_temporary(options[1]):
         pairs[0] = (options[0], "FILE")
-    return tuple(word for name, value in pairs if not is_temporary(value) for word in (name, _without_secret(value)))
+    return tuple(word for name, value in pairs if not is_temporary(value) for word in _without_secret(name, value))
 
 
 def address_options(connection: Connection, *, controllers: bool = False) -> tuple[str, ...]:
@@ -78,13 +79,10 @@ def hint_text(hint: str | Hint | None, value: str = "") -> str:
 
     call = invocation.current()
     rejected_words = call.words if call.cluster_options is None else ()
-    return advice_lines.filled_hint(
-        hint,
-        "" if (value.startswith("-") and value != "-") or has_secret(value) else value,
-        _typed_cluster(),
-        rejected_lines.scope_options(rejected_words),
-        is_dry_run=rejected_lines.is_dry_run(rejected_words),
-    )
+    if (value.startswith("-") and value != "-") or has_secret(value) or rejected_lines.looks_like_cluster(value):
+        value = ""
+    value = value or rejected_lines.value_of(rejected_words, "--reassignment-json-file") or ""
+    return advice_lines.filled_hint(hint, value, _typed_cluster(), rejected_words)
 
 
 def _typed_cluster() -> tuple[str, ...]:
@@ -145,6 +143,11 @@ def is_temporary(value: str) -> bool:
     return value.startswith(("/dev/fd/", "/proc/self/", "/dev/stdin"))
 
 
-def _without_secret(word: str) -> str:
-    name, equals, value = word.partition("=")
-    return f"{name}=..." if equals and is_secret(name, value) else hide_url_passwords(word)
+def _without_secret(option: str, value: str) -> tuple[str, str]:
+    """Replace a secret config with a file that does not exist, so that the command fails before it connects."""
+    shown_value = hide_url_passwords(value)
+    if option != "--command-property" or hide_secrets(value) == shown_value:
+        return option, shown_value
+    name = re.split(r"[=:\s]", value.strip())[0]
+    # Only passwords are read from @FILE.
+    return (option, f"{name}=@/PATH/TO/SECRET") if is_password(name) else ("--command-config", f"FILE-WITH-{name}")

@@ -98,6 +98,8 @@ class Tool(DeclaredCommand):
         from kcli.command_line import hints
 
         _begin(ctx, given)
+        for value in given.values("wait"):  # `--wait -b HOST:PORT` fails only at the address
+            failure.advice = hints.for_option_as_value(self, value, given) or failure.advice
         if isinstance(failure, UnknownWord):
             failure.advice = failure.advice or hints.first_example(ctx, given)
             has_kafkas_syntax = self.kafka.purpose and given.arguments[0][:2] == "--" and ctx.info_name == self.name

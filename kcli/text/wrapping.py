@@ -6,7 +6,7 @@ from textwrap import wrap
 from kcli.system.shell import SHELL
 
 SHELL_WORD = re.compile(SHELL.word_pattern)
-FINAL_COMMAND = re.compile(rf"(?<=[:.|]) ((?:{SHELL.command_pattern}).*(?:[^.?]|=\.\.\.))$")  # NAME=... masks a secret
+FINAL_COMMAND = re.compile(rf"(?<=[:.|]) ((?:{SHELL.command_pattern}).*[^.?])$")
 QUOTED_COMMAND = re.compile(r"'kcli .*'\?$")
 CONTINUED = SHELL.continuation
 
@@ -31,7 +31,7 @@ def wrap_notice(text: str, columns: int) -> str:
         indent = line.removesuffix(content)
         if len(line) <= columns or "  " in content or "\t" in content or QUOTED_COMMAND.search(line):
             lines.append(line)
-        elif content.startswith("kcli ") and not content.removesuffix("=...").endswith((".", "?")):
+        elif content.startswith("kcli ") and not content.endswith((".", "?")):
             lines += wrap_command(content, columns, indent)
         elif command := FINAL_COMMAND.search(line):
             lines += wrap_sentence(line[: command.start()], columns, indent)

@@ -58,6 +58,7 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
         sum((health.under_replicated or {}).values()),
         health.without_leader,
         sum(row.state not in (STOPPED, CRASHED) for row in rows),
+        start_command=f"kcli cluster up{local.dir_option(cluster)}",
     )
     summary += other_target_note(bootstrap) + api_versions.status_line(cluster)
     if partition := cluster.partition_text():

@@ -154,7 +154,10 @@ SPELLINGS = Spellings(
             ("decommission", "remove-broker"), Hint("To move all replicas off a broker: {}", "reassign drain BROKER")
         ),
         "pause": Hint(
-            "To slow the reassignments down: {}. To cancel them: {}", "reassign throttle 1MB", "reassign stop"
+            "To slow the reassignments down: {}. To cancel them: {}",
+            "reassign throttle 1MB",
+            "reassign stop",
+            with_value=Hint("A plan cannot be paused. To cancel its reassignments: {}", "reassign cancel {}"),
         ),
         "revert": Hint("Run: {}", "reassign rollback {}"),
     },

@@ -86,11 +86,11 @@ def require_registry(connection: Connection) -> "RegistryClient":
         if URL not in connection.configs and _is_local(connection):
             with admin_client.connect(connection) as admin:
                 admin.describe_cluster()  # raises if the cluster is down, which is the real problem then
-            if directory := _directory_of_clone(_local_brokers(connection)):
+            brokers = _local_brokers(connection)
+            if directory := _directory_of_clone(brokers):
                 raise _only_a_directory(connection, directory)
-            advice += local_cluster_advice(
-                " To enable it in a local cluster: kcli cluster down; kcli cluster up --schema-registry"
-            )
+            restart = _restart_with_registry(_cluster_directory(brokers) or "DIR")
+            advice += local_cluster_advice(f" To enable it in a local cluster: {restart}")
         raise ConfigurationError(f"No schema registry is configured for the cluster at {connection.named}", advice)
     return registry
 
@@ -106,12 +106,15 @@ def readable_registry(connection: Connection) -> "RegistryClient | DirectoryRead
 
 
 def _only_a_directory(connection: Connection, path: str) -> ConfigurationError:
-    directory = f"--dir {shlex.quote(os.path.dirname(path))}"
     return ConfigurationError(
         f"The clone at {connection.named} has no schema registry, only a read-only schema directory",
-        f"To start a registry with these schemas: kcli cluster down {directory}; "
-        f"kcli cluster up --schema-registry {directory}",
+        f"To start a registry with these schemas: {_restart_with_registry(os.path.dirname(path))}",
     )
+
+
+def _restart_with_registry(cluster_directory: str) -> str:
+    option = f"--dir {shlex.quote(cluster_directory)}"
+    return f"kcli cluster down {option}; kcli cluster up --schema-registry {option}"
 
 
 class _LocalBroker(NamedTuple):
@@ -155,10 +158,17 @@ def _directory_of_clone(brokers: Sequence[_LocalBroker]) -> str | None:
 
     It is next to the node directories (DIR/node-0/data), and has the schema ids that the cloned records contain.
     """
+    cluster_directory = _cluster_directory(brokers)
+    directory = cluster_directory and os.path.join(cluster_directory, CLONE_SCHEMAS)
+    return directory if directory and os.path.isdir(directory) else None
+
+
+def _cluster_directory(brokers: Sequence[_LocalBroker]) -> str | None:
+    """Return the --dir of these brokers; None if their logs are not where `kcli cluster` puts them."""
     for broker in brokers:
         data = broker.configs.get(LOG_DIRS, "").partition(",")[0]
-        directory = os.path.join(os.path.dirname(os.path.dirname(data)), CLONE_SCHEMAS)
-        if os.path.isabs(directory) and os.path.isdir(directory):
+        directory, node = os.path.split(os.path.dirname(data))
+        if os.path.isabs(directory) and node.startswith("node-"):
             return directory
     return None
 

@@ -173,7 +173,7 @@ def test_unresolvable_localhost_is_reported_with_advice(tmp_path: Path) -> None:
     assert (result.stdout, result.returncode) == ("", 1)
     assert result.stderr.splitlines() == [
         "Cannot resolve localhost: /etc/hosts lacks the line '127.0.0.1 localhost'.",
-        "Add it, or use the address itself: kcli cluster up --host 127.0.0.1",
+        "Add it, or use the address itself: --host 127.0.0.1",
     ]
 
 

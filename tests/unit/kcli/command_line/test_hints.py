@@ -5,8 +5,10 @@ import shlex
 
 import pytest
 
-from kcli.command_line import hints, kafka_scripts, old_names, rejected_lines
+from kcli.client.connection import target
+from kcli.command_line import connecting, hints, kafka_scripts, old_names, rejected_lines
 from kcli.command_line.conventions import Hint
+from kcli.errors import ConfigurationError
 from kcli.text.wrapping import wrap_notice
 from tests.support.running.parsing import parse, parse_given
 from tools.reference import command_contexts
@@ -97,12 +99,12 @@ def test_every_hint_keeps_a_dry_run():
         ("-b ''", "--bootstrap-server ''"),
         ("--context", "--context ''"),
         ("-b a:1 --context c", "--bootstrap-server a:1 --context c"),
-        ("--to-context c", ""),
+        ("--to-context c", "--dry-run --bootstrap-server HOST:PORT"),
         ("--admin.config /missing", "--command-config /missing"),
         ("--proxy socks5://p:1 --connect-to a:1=b:2", "--proxy socks5://p:1 --connect-to a:1=b:2"),
         ("-X bootstrap.servers=a:1 -X acks=1", "--command-property bootstrap.servers=a:1"),
         ("--producer-props acks=1 bootstrap.servers=a:1", "--command-property bootstrap.servers=a:1"),
-        ("-X sasl.password=s3cr3t", "--command-property sasl.password=..."),
+        ("-X sasl.password=s3cr3t", "--command-property sasl.password=@/PATH/TO/SECRET"),
         ("--command-config /dev/fd/63", "--command-config FILE"),
         ("--command-config /dev/stdin", "--command-config FILE"),
         ("--command-config /dev/fd/63 -b a:1", "--bootstrap-server a:1"),
@@ -121,6 +123,17 @@ def test_a_hint_repeats_the_cluster_options_that_follow_the_mistake(typed, repea
         ("--context c reassign cancel", "reassign stop --context c"),
         ("-b a:1 -G billing", "consume TOPIC --group GROUP --bootstrap-server a:1"),
         ("topics purge orders -p 0", "delete-records TOPIC --before latest --partition 0"),
+        ("purge orders -p 0 -p 1", "delete-records TOPIC --before latest --partition 0,1"),
+        ("purge orders --before -7d", "delete-records TOPIC --before -7d"),
+        ("purge orders --before-offset=5", "delete-records TOPIC --before-offset 5"),
+        ("purge orders --force -y --json", "delete-records TOPIC --before latest"),
+        ("purge orders --preview --context c", "delete-records TOPIC --before latest --dry-run --context c"),
+        ("groups delete billing -t orders --dryrun", "consumer-groups delete-offsets GROUP -t TOPIC --dry-run"),
+        ("reset billing --to earliest", "groups reset GROUP --to earliest"),
+        ("reassign pause other.json --context c", "reassign cancel other.json --context c"),
+        ("reassign pause --reassignment-json-file other.json", "reassign cancel other.json"),
+        ("reassign abort --context=c --topic orders", "reassign cancel plan.json --help"),
+        ("search orders --word a", "consume TOPIC --grep TEXT --until latest"),
         ("reset billing -t orders", "groups reset GROUP --to -1h --topic orders"),
         ("preferred-replica-election --path-to-json-file a", "leader-election preferred --path-to-json-file a"),
         ("reassign cancel --topic orders", "reassign stop --help"),
@@ -136,6 +149,54 @@ def test_a_hint_repeats_the_cluster_options_that_follow_the_mistake(typed, repea
 )
 def test_a_suggested_command_applies_to_what_was_asked_for(line, command):
     assert advice(line).endswith(f": kcli {command}")
+
+
+@pytest.mark.parametrize("line", ["purge orders", "groups delete billing -t orders", "bench"])
+@pytest.mark.parametrize(
+    "cluster", ["--broker a:9092", "--cluster stg", "--ctx=stg", "--stg", "--config 'my stg.properties'", "a:9092"]
+)
+def test_a_wrongly_named_cluster_does_not_become_the_default_cluster(line, cluster):
+    assert advice(f"{line} {cluster}").endswith("--bootstrap-server HOST:PORT")
+
+
+@pytest.mark.parametrize(
+    "line", ["reassign pause a:9092", "purge orders -c stg", "topics purge orders --config stg.properties"]
+)
+def test_every_command_of_a_hint_gets_the_placeholder(line):
+    assert {command.split()[-1] for command in suggested(line)} == {"HOST:PORT"}
+
+
+def test_the_word_that_a_hint_is_about_does_not_cause_a_placeholder():
+    assert [line for line in mistakes() if "HOST:PORT" in advice(line.format(""))] == []
+
+
+@pytest.mark.parametrize("pair", ["ssl.key.password=s3cr3t", "ssl.key.pem=s3cr3t", "sasl.password:s3cr3t"])
+def test_a_command_with_a_masked_secret_fails_before_it_connects(pair):
+    (command,) = suggested(f"reassign cancel -b a:1 -X {pair}")
+    values = parse(command).values
+    assert "s3cr3t" not in command
+    with pytest.raises(ConfigurationError, match="Cannot read"):
+        target.connection("a:1", values["command_config"], values["command_property"])
+
+
+@pytest.mark.parametrize("separator", [":", " "])
+def test_an_unknown_config_is_shown_without_the_secret_in_its_name(separator, capsys):
+    connecting.check_configs({f"oauth.refresh.token{separator}s3cr3t": ""}, has_address=True)
+    assert f"'oauth.refresh.token{separator}***'" in capsys.readouterr().err
+    with pytest.raises(ConfigurationError, match=rf"sasl.password{separator}\*\*\*:"):
+        connecting.check_configs({f"sasl.password{separator}1234": ""}, has_address=True)
+
+
+def test_a_record_key_and_a_port_are_no_secrets():
+    assert "--key a -b secrets:9092" in advice("consme orders --key a -b secrets:9092")
+
+
+def test_the_source_of_a_copy_is_not_corrected_to_its_destination():
+    assert advice("copy --topic orders --from-context a --to-context b") == "Did you mean --context?"
+
+
+def test_the_end_of_a_sentence_precedes_its_command():
+    assert advice("reassign abort --context c").endswith("\nor for all:\n  kcli reassign stop --context c")
 
 
 def test_no_declared_option_is_taken_for_a_misspelled_cluster_option():
@@ -164,6 +225,11 @@ def test_a_narrow_terminal_does_not_cut_the_cluster_off_a_command(mistake):
     "line",
     [
         "confgs alter --user ann --add-config SCRAM-SHA-512=[password=s3cr3t]",
+        "delegation-tokns renew --hmac s3cr3t",
+        "tpics list --password s3cr3t",
+        "tpics list --token=s3cr3t",
+        "tpics list --api-key s3cr3t",
+        "tpics list -X sasl.password:s3cr3t",
         "tpics list -X ssl.key.pem=s3cr3t",
         "kafka-configs.sh --alter --user ann SCRAM-SHA-512=[password=s3cr3t]",
         "topics --alter --topic orders --config my.password=s3cr3t",
@@ -178,6 +244,8 @@ def test_advice_has_neither_a_secret_nor_a_mask_that_would_replace_it(line):
     [
         ("reassign status --wait", "To wait for the reassignments: --watch."),
         ("reassign status --wait --json", "To wait for the reassignments: --watch."),
+        ("reassign status --wait -b a:1", "To wait for the reassignments: --watch."),
+        ("reassign status --wait --context c", "To wait for the reassignments: --watch."),
         ("lag billing --wait", "waits only for a broker that is still starting"),
         ("leader-election preferred --wait", "--wait 10m"),
     ],
@@ -190,11 +258,21 @@ def test_a_hidden_option_is_not_suggested():
     assert "--peek" not in advice("consume orders --peak")
 
 
-@pytest.mark.parametrize("options", ["-g billing --peek --max 3", "-peek --group billing -n 3"])
+@pytest.mark.parametrize(
+    "options",
+    [
+        "-g billing --peek --max 3",
+        "-peek --group billing -n 3",
+        "-X group.id=billing --peek",
+        "--consumer-property group.id=a --peek",
+    ],
+)
 def test_peek_is_rejected_with_a_group_whose_offsets_it_would_commit(options):
     assert "--unread-by" in advice(f"consume orders {options}")
 
 
-@pytest.mark.parametrize("options", ["-g billing -n 3", "--peek --max 3", "-g billing -n 3 --grep --peek"])
+@pytest.mark.parametrize(
+    "options", ["-g billing -n 3", "-X group.id=billing -n 3", "--peek --max 3", "-g billing -n 3 --grep --peek"]
+)
 def test_a_record_count_still_works_with_a_group(options):
     assert parse(f"consume orders {options}").values["peek"]

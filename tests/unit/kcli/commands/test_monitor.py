@@ -41,8 +41,8 @@ def test_suggested_commands_keep_the_connection_options_but_hide_secrets(tmp_pat
     where = ["--bootstrap-server", "a:1", "--command-config", "my client.properties"]
     secret = ["--command-property", "sasl.jaas.config=secret"]
     out, _, _ = run(["monitor", "--once", "--interval", "0", *where, *secret], script.world, tmp_path)
-    named = "--bootstrap-server a:1 --command-config 'my client.properties' --command-property sasl.jaas.config=..."
-    assert f"kcli log-dirs {named}\n" in out
+    named = "--bootstrap-server a:1 --command-config 'my client.properties' --command-property"
+    assert f"kcli log-dirs {named} sasl.jaas.config=@/PATH/TO/SECRET\n" in out
     assert "secret" not in out
 
 
