@@ -91,10 +91,19 @@ class Hint:
     commands    the words after `kcli`, as they are shown. {} is the value that was typed after the rejected word
     default     stands for that value if there is none
     with_value  the hint to show instead if there is one
+    by_action   the hints to show instead if the line has one of these actions
     """
 
-    def __init__(self, sentence: str, *commands: str, default: str = "", with_value: "Hint | None" = None) -> None:
+    def __init__(
+        self,
+        sentence: str,
+        *commands: str,
+        default: str = "",
+        with_value: "Hint | None" = None,
+        by_action: "dict[str, Hint] | None" = None,
+    ) -> None:
         self.sentence = sentence
         self.commands = commands
         self.default = default
         self.with_value = with_value
+        self.by_action = by_action or {}

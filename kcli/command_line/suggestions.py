@@ -79,6 +79,8 @@ def hint_text(hint: str | Hint | None, value: str = "") -> str:
 
     call = invocation.current()
     rejected_words = call.words if call.cluster_options is None else ()
+    if actions := [action for action in hint.by_action if {action, f"--{action}"} & {*rejected_words}]:
+        hint = hint.by_action[actions[0]]
     if (value.startswith("-") and value != "-") or has_secret(value) or rejected_lines.looks_like_cluster(value):
         value = ""
     value = value or rejected_lines.value_of(rejected_words, "--reassignment-json-file") or ""

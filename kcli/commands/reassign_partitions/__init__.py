@@ -45,6 +45,7 @@ MISSING_PLAN = {
     "verify": Hint("Add the plan file. For all reassignments in progress: {}", "reassign list"),
     "cancel": Hint("Add the plan file. To cancel all reassignments: {}", "reassign stop"),
 }
+PLAN_AFTER_ACTION = "Write the plan after the action: {}"
 MISSING_TOPIC = Hint("Add the topic: {}", "reassign generate TOPIC -p 0 --replicas 2,1,0")
 WAITING_ADVICE = Hint("Wait with {}, or do both with {}.", "reassign verify PLAN --wait", "reassign apply PLAN")
 BROKERS = "bootstrap-server"
@@ -126,7 +127,15 @@ SPELLINGS = Spellings(
     hints={
         **dict.fromkeys(
             ("-f", "--file", "--plan", "--json-file"),
-            Hint("Write the plan after the action: {}", "reassign execute {}", default="plan.json"),
+            Hint(
+                PLAN_AFTER_ACTION,
+                "reassign execute {}",
+                default="plan.json",
+                by_action={
+                    action: Hint(PLAN_AFTER_ACTION, f"reassign {action} {{}}", default="plan.json")
+                    for action in ("verify", "cancel")
+                },
+            ),
         ),
         **dict.fromkeys(("-o", "--out", "--output-file", "--save"), "To save a generated plan: --plan-file FILE"),
         **dict.fromkeys(
