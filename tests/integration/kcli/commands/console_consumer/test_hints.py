@@ -12,7 +12,9 @@ def test_count_without_a_number_suggests_a_command_that_prints_a_line_for_each_r
     _, err, code = kcli("consume t --count -e")
     hint, _, command = err.splitlines()[-1].partition(": kcli ")
     assert (hint, code) == ("--count N prints N records. To count them", 1)
-    words = shlex.split(command.replace("TOPIC", "t").removesuffix("| wc -l"))
+    line, connection, rest = command.partition(f" --bootstrap-server {kcli.cluster.bootstrap}")
+    assert connection  # the fixture adds it again
+    words = shlex.split((line + rest).replace("TOPIC", "t").removesuffix("| wc -l"))
     assert kcli("", b"", *words)[::2] == (b"0\n1\n", 0)
 
 
