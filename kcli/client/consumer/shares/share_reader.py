@@ -1,8 +1,9 @@
 """Reads as a member of a share group: returns acquired records, and sends their acknowledgements.
 
 An application gets records with `poll`, acknowledges each with `acknowledge`, and calls `keep_membership` while it is
-blocked, which renews the acquisition locks of its records. `close` sends the remaining acknowledgements and releases
-all other records. Nothing is prefetched: brokers drop records that are released too often.
+blocked. That renews the acquisition locks of its records once, and again whenever it has made progress. `close` sends
+the remaining acknowledgements and releases all other records. Nothing is prefetched: brokers drop records that are
+released too often.
 """
 
 import os
@@ -86,6 +87,7 @@ class ShareReader:
         self._failure: Failure | None = None
         self._refreshed_ms = network.now_ms()
         self._missing_reported = False
+        self._has_progress = False  # whether the application has worked on a record since requests were last sent
         network.keep_metadata_of({topic})
 
     @property
@@ -106,6 +108,7 @@ class ShareReader:
 
     def acknowledge(self, tp: TopicPartition, first: int, last: int, acknowledge_type: int) -> None:
         """Acknowledge the records from `first` to `last`. Records that are no longer acquired are ignored."""
+        self._has_progress = True
         view = self._network.topology.topics.get(tp.topic)
         partition = (view.topic.id, tp.partition) if view else None
         if partition in self._sessions_by_partition:
@@ -115,6 +118,7 @@ class ShareReader:
         """Yield the items of a long loop, and between them call `prepare` and `keep_membership`. Raises Failure."""
 
         def poll() -> None:
+            self._has_progress = True
             prepare()
             self.keep_membership()
 
@@ -192,6 +196,10 @@ class ShareReader:
         self._check_topic(now_ms)
         self._run(self._member.on_time(now_ms))
         self._assign_sessions()
+        if self._has_progress:
+            self._has_progress = False
+            for session in self._sessions.values():
+                session.on_progress()
         for node, session in list(self._sessions.items()):
             connection = self._connection(node, session)
             if connection is None:

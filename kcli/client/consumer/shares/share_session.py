@@ -7,6 +7,7 @@ Source: KIP-932 (share sessions), KIP-1222 (renewal).
 """
 
 from collections.abc import Mapping
+from math import inf
 from typing import NamedTuple
 
 from kcli.client.consumer.shares.acquired_records import RENEW, Acknowledgement, AcquiredRecords, TopicIdPartition
@@ -44,12 +45,14 @@ class ShareSession:
         self.wanted: frozenset[TopicIdPartition] = frozenset()
         self._known_partitions: frozenset[TopicIdPartition] = frozenset()  # partitions that the broker knows
         self._records: dict[TopicIdPartition, AcquiredRecords] = {}
-        self._renew_ms = float("inf")  # when to renew the acquisition locks
+        self._renew_ms = inf  # when to renew the acquisition locks
+        self._renewed_ms = inf  # when they were last renewed
+        self._lock_ms = 0
 
     @property
     def renew_ms(self) -> float:
         """When to renew the acquisition locks; infinity if no records are acquired."""
-        return self._renew_ms if any(self._records.values()) else float("inf")
+        return self._renew_ms if any(self._records.values()) else inf
 
     @property
     def has_unacknowledged(self) -> bool:
@@ -62,6 +65,12 @@ class ShareSession:
     def acquired(self, now_ms: float, lock_ms: int) -> None:
         """Schedule the renewal of the acquisition locks of newly fetched records, which expire in `lock_ms`."""
         self._renew_ms = min(self.renew_ms, now_ms + RENEW_AT * lock_ms)
+        self._lock_ms = lock_ms
+
+    def on_progress(self) -> None:
+        """Schedule another renewal. Without progress there is only one, so a blocked member loses its records."""
+        if self._renew_ms == inf:
+            self._renew_ms = self._renewed_ms + RENEW_AT * self._lock_ms
 
     def next_request(
         self, now_ms: float, *, wants_records: bool, renewal_is_supported: bool
@@ -75,7 +84,8 @@ class ShareSession:
             return None
         if renewal_is_supported and now_ms >= self.renew_ms:
             acknowledgements = {partition: records.renewal() for partition, records in self._records.items() if records}
-            self._renew_ms = float("inf")
+            self._renew_ms = inf
+            self._renewed_ms = now_ms
             return self._mark_pending(ShareAcknowledge(self.epoch, acknowledgements, renewal=True, automatic=True))
         has_renewals = any(records.has_renewals for records in self._records.values())
         if wants_records and self.wanted and now_ms >= self.pause_ms and not has_renewals:

@@ -47,6 +47,17 @@ def test_locks_are_renewed_at_half_their_duration_if_supported() -> None:
     )
 
 
+def test_locks_are_renewed_again_only_after_progress() -> None:
+    session = opened(PLACE)
+    session.records_of(PLACE).acquire(0, 1)
+    session.acquired(0, LOCK_MS)
+    assert session.next_request(LOCK_MS / 2, wants_records=False, renewal_is_supported=True)
+    session.on_response()
+    assert session.renew_ms == float("inf")
+    session.on_progress()
+    assert session.renew_ms == LOCK_MS
+
+
 def test_explicit_renewal_is_sent_in_share_acknowledge_not_share_fetch() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 1)
