@@ -123,7 +123,7 @@ def command(request: VerifiableConsumerRequest) -> int:
     # Without autocommit, each poll is committed after its lines were written.
     if not request.enable_autocommit:
         group = group._replace(auto_commit=True, commit_ms=int(FOREVER_MS))
-    return _GroupRun(request, FetchConfig.of(configs), group).run(connection)
+    return GroupRun(request, FetchConfig.of(configs), group).run(connection)
 
 
 def _configs(request: VerifiableConsumerRequest, file_configs: Mapping[str, str]) -> dict[str, str]:
@@ -144,7 +144,7 @@ def _configs(request: VerifiableConsumerRequest, file_configs: Mapping[str, str]
     return configs | {name: str(value) for name, value in typed.items() if value is not None}
 
 
-class _GroupRun(VerifiableRun, GroupListener):
+class GroupRun(VerifiableRun, GroupListener):
     """A run of the verifiable consumer. Records count as consumed only after their events have been printed."""
 
     def __init__(self, request: VerifiableConsumerRequest, fetch: FetchConfig, group: GroupConfig) -> None:

@@ -109,7 +109,7 @@ def command(request: VerifiableShareRequest) -> int:
     configs = {"client.id": f"consumer-{request.group_id}-1"} | dict(connection.configs)
     connection = connection._replace(configs=configs)
     guard.approve_change(connection)
-    return _ShareRun(request, mode.lower(), pattern, ShareConfig.of(configs, request.group_id)).run(connection)
+    return ShareRun(request, mode.lower(), pattern, ShareConfig.of(configs, request.group_id)).run(connection)
 
 
 def read_pattern(text: str) -> list[int]:
@@ -122,7 +122,7 @@ def read_pattern(text: str) -> list[int]:
     return [TYPES[name] for name in names]
 
 
-class _ShareRun(VerifiableRun):
+class ShareRun(VerifiableRun):
     """A verifiable share consumer run, which reports and acknowledges records until --max-messages are acknowledged."""
 
     def __init__(self, request: VerifiableShareRequest, mode: str, pattern: Sequence[int], config: ShareConfig) -> None:

@@ -7,7 +7,7 @@ from kcli.client.connection import Connection
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import CHECK_MS, CLOSED, open_output, write_rest
 from kcli.client.pipeline.stop_signals import DeferredStop, Stopped, stop_on_signals
-from kcli.clock import wall_clock_ms
+from kcli.clock import monotonic_ms, wall_clock_ms
 from kcli.command_line import suggestions
 from kcli.errors import FAILED, SUCCESS, Failure
 from kcli.perf import render_verifiable as render
@@ -28,13 +28,12 @@ class VerifiableRun(ABC):
         """Read until the limit, or a signal; return the exit code."""
         code = SUCCESS
         with stop_on_signals(), Network(connection, notice=print_message) as network:
-            self._now_ms = network.now_ms
             self.add_lines(render.event(wall_clock_ms(), "startup_complete"))
             self.finish()
             try:
                 network.start()
                 with DeferredStop(network.wake) as stop:
-                    code = self._read_and_leave(connection, network, stop)
+                    code = self.read_and_leave(connection, network, stop)
             except Stopped as stopped:  # it was deferred until the group was left
                 code = stopped.exit_code
             except Failure as failure:  # no broker can be reached, or it rejects this client
@@ -44,7 +43,8 @@ class VerifiableRun(ABC):
             self.finish()
         return code
 
-    def _read_and_leave(self, connection: Connection, network: Network, stop: DeferredStop) -> int:
+    def read_and_leave(self, connection: Connection, network: Network, stop: DeferredStop) -> int:
+        """Consume on a started network, and return the exit code. `finish` writes the last events."""
         code = SUCCESS
         try:
             self._read(connection, network, stop)
@@ -95,7 +95,7 @@ class VerifiableRun(ABC):
     def finish(self) -> int:
         """Write the buffered events while standard output is still being read; return the number of unwritten bytes."""
         try:
-            del self._pending[: write_rest(self._out, bytes(self._pending), self._now_ms)]
+            del self._pending[: write_rest(self._out, bytes(self._pending), monotonic_ms)]
         except OSError:
             return len(self._pending)
         return len(self._pending)

@@ -1,7 +1,10 @@
 """Members of a group that need much longer than their session timeout for the records that they have fetched."""
 
 import asyncio
+import json
 import signal
+import sys
+from contextlib import contextmanager
 from math import inf
 
 import pytest
@@ -10,11 +13,21 @@ from kcli.client.connection import Connection
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_reader import GroupReader
+from kcli.client.consumer.shares.acquired_records import ACCEPT
+from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.pipeline.client_configs import FetchConfig
-from kcli.client.pipeline.stop_signals import Stopped
+from kcli.client.pipeline.stop_signals import DeferredStop, Stopped
 from kcli.commands.console_consumer.group_reader import MemberReader
+from kcli.commands.console_share_consumer.reader import ShareGroupReader, ShareTask
+from kcli.commands.verifiable_consumer import GroupRun, VerifiableConsumerRequest
+from kcli.commands.verifiable_share_consumer import SYNC, ShareRun, VerifiableShareRequest
+from kcli.perf import render_verifiable
+from kcli.presentation import Presentation
 from kcli.records.plan.record_filter import record_filter
+from kcli.records.render.console import Text
+from kcli_protocol.api_keys import ApiKey
+from kcli_protocol.messages import incremental_alter_configs as alter_configs
 from tests.sim.kcli_network import SimNetwork
 from tests.sim.nodes import PORT
 from tests.sim.reader_world import CLASSIC, TOPIC, Pipe, SlowText, World, read_task
@@ -22,6 +35,8 @@ from tests.sim.story import no_trace
 from tests.sim.turns import Turns
 
 RECORDS = 1_000  # they take 20 s, and a session 6 s
+GROUP_RESOURCE = 32
+CONNECTION = Connection((("node0", PORT),), {})
 protocols = pytest.mark.parametrize("protocol", [CLASSIC, {"group.protocol": "consumer"}], ids=["classic", "consumer"])
 
 
@@ -41,6 +56,26 @@ class SlowDecoder:
         self._turns.wait(lambda: asyncio.sleep(0.02))
 
 
+@contextmanager
+def slow_calls(network, function):
+    """Imitate a slow machine: each call of a function for one record takes 20 ms of simulated time."""
+    calls = 0
+
+    def on_event(frame, event, _):
+        nonlocal calls
+        if event == "call" and frame.f_code is function.__code__:
+            calls += 1
+            assert calls <= RECORDS, "records were delivered again"
+            if calls % 10 == 0:
+                network.work_for(0.2)
+
+    sys.setprofile(on_event)
+    try:
+        yield
+    finally:
+        sys.setprofile(None)
+
+
 class Group:
     def __init__(self, protocol):
         self.world = World(1, no_trace)
@@ -57,8 +92,7 @@ class Group:
 
     async def run(self, work):
         host = self.world.nodes.network.host("reader")
-        connection = Connection((("node0", PORT),), {})
-        network = SimNetwork(self.turns, host, connection, self.world.rng, notice=self.notices.append)
+        network = SimNetwork(self.turns, host, CONNECTION, self.world.rng, notice=self.notices.append)
 
         def connect_and_work():
             with network:
@@ -67,6 +101,20 @@ class Group:
 
         await self.turns.run(connect_and_work)
         assert not [notice for notice in self.notices if "group" in notice or "commit" in notice]
+
+    async def verify(self, run, capfd):
+        """Run a verifiable consumer on a slow machine, and return its events."""
+
+        def work(network):
+            with slow_calls(network, render_verifiable.record):
+                assert run.read_and_leave(CONNECTION, network, DeferredStop(network.wake)) == 0
+            run.finish()
+
+        await self.run(work)
+        events = [json.loads(line) for line in capfd.readouterr().out.splitlines()]
+        values = [event["value"].encode() for event in events if event["name"] == "record_data"]
+        assert sorted(values) == self.world.expected
+        return events
 
     async def consume(self, signal_after_s=inf, **changes):
         """Return the lines of `consume --group g --until latest`."""
@@ -129,3 +177,56 @@ async def test_a_member_that_counts_records_stays_in_its_group(protocol):
 
     await group.run(count)
     assert await group.consume() == []
+
+
+def verbose_request(kind, **options):
+    options |= {"topic": TOPIC, "max_messages": RECORDS, "verbose": True}
+    return kind(**dict.fromkeys(kind._fields) | options)
+
+
+@protocols
+async def test_a_slow_verifiable_consumer_keeps_its_partitions(protocol, capfd):
+    group = await Group(protocol | {"max.poll.records": "50"}).start()
+    # Without autocommit, the commit of each poll would also send the heartbeats.
+    request = verbose_request(VerifiableConsumerRequest, enable_autocommit=True, close_timeout=30_000)
+    await group.verify(GroupRun(request, FetchConfig(starts_small=False), group.config), capfd)
+    assert await group.consume() == []
+
+
+async def share_group():
+    group = await Group({}).start()
+    earliest = alter_configs.AlterableConfig("share.auto.offset.reset", 0, "earliest")
+    resource = alter_configs.AlterConfigsResource(GROUP_RESOURCE, "g", [earliest])
+    request = alter_configs.IncrementalAlterConfigsRequest([resource])
+    await group.world.nodes.client(0).call(ApiKey.INCREMENTAL_ALTER_CONFIGS, request)
+    return group
+
+
+async def test_a_slow_verifiable_share_consumer_keeps_its_records(capfd):
+    group = await share_group()
+    request = verbose_request(VerifiableShareRequest, offset_reset_strategy="")
+    events = await group.verify(ShareRun(request, SYNC, (), ShareConfig("g", records=RECORDS)), capfd)
+    assert {event["success"] for event in events if event["name"] == "offsets_acknowledged"} == {True}
+
+
+async def test_a_slow_console_share_consumer_prints_and_accepts_each_record_once(capfdbinary):
+    group = await share_group()
+    task = ShareTask(
+        TOPIC,
+        ShareConfig("g", records=RECORDS),
+        Text({}),
+        ACCEPT,
+        max_records=2 * RECORDS,
+        timeout_ms=8_000,
+        rejects=False,
+        systest=False,
+        presentation=Presentation(),
+    )
+
+    def work(network):
+        with slow_calls(network, Text.records):
+            assert ShareGroupReader(task, network, DeferredStop(network.wake)).run() == 0
+
+    await group.run(work)
+    assert sorted(capfdbinary.readouterr().out.splitlines()) == group.world.expected
+    assert group.notices == [f"Processed a total of {RECORDS} messages"]

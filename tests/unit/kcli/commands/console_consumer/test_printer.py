@@ -24,8 +24,8 @@ EVERY_FIELD = {f"print.{name}": "true" for name in ("timestamp", "partition", "o
 FORMATTERS = [Text({}), Text(EVERY_FIELD), Json(), Template(r"%o %T %k %h %s\n")]
 
 
-def chunks_of(batches, start=0, aborted=(), corrupt=None):
-    fetched = FetchedPartition("t", 0, 0, -1, -1, 0, tuple(aborted), memoryview(b"".join(batches)))
+def chunks_of(batches, start=0, aborted=(), corrupt=None, partition=0):
+    fetched = FetchedPartition("t", partition, 0, -1, -1, 0, tuple(aborted), memoryview(b"".join(batches)))
     return ChunkSplitter(fetched, start, BatchRules(committed=True, check_crcs=True, corrupt=corrupt)).split()
 
 
@@ -210,6 +210,24 @@ def test_records_in_flight_are_completed_before_their_partition_is_given_up(port
     busy(printer).print_chunk(*chunks_of(single_batches([b"abc"] * 10)))
     printer.write()
     assert (out.text, read_offsets, printer.busy) == (b"abc\nabc\n", {("t", 0): 2}, set())
+
+
+def test_the_message_limit_skips_no_records_if_another_partition_is_revoked():
+    read_offsets = {}
+    out = StalledOutput(len(b"a0\n"))
+    clock = count(step=60)
+    printer = GroupPrinter(Text({}), RecordFilter(), 4, skip=False, out=out, check=lambda: None, now_ms=clock.__next__)
+    printer.member = member(read_offsets, keep_membership=lambda: printer.revoked([("t", 0)]))
+    first, second = (
+        build.build([Record(0, 5, None, b"b%d" % offset) for offset in (base, base + 1)], base_offset=base)
+        for base in (0, 2)
+    )
+    printer.print_chunk(*chunks_of(single_batches([b"a0", b"a1", b"a2"])))
+    printer.print_chunk(*chunks_of([first], partition=1))  # the limit would cut it off, but a1 and a2 are revoked
+    printer.write()
+    printer.print_chunk(*chunks_of([second], start=2, partition=1))
+    printer.write()
+    assert (out.text, read_offsets) == (b"a0\nb0\nb1\nb2\n", {("t", 0): 1, ("t", 1): 3})
 
 
 def test_a_member_stops_before_a_record_that_cannot_be_printed():
