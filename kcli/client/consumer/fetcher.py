@@ -3,7 +3,7 @@
 Single-threaded, like the producer: data is sent and received only within `poll` and the offset lookups. The next
 request to a leader is sent when its last response is returned, so that the broker works while the caller does.
 
-Up to three leaders need memory for two responses each. More leaders share ALL_FETCHES_BYTES, unless the user has set
+Up to three leaders need memory for two responses each. More leaders divide `shared_bytes`, unless the user has set
 fetch.max.bytes. A broker returns its first batch even if that exceeds its share (KIP-74).
 
 The first responses are small, and later ones as large as the link carries in two seconds. So the first records arrive
@@ -53,7 +53,6 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 FIRST_FETCH_BYTES = 1 << 19  # from all brokers together
 FETCH_TIME_MS = 2_000
 FEW_LEADERS = 3
-ALL_FETCHES_BYTES = FEW_LEADERS * FetchConfig().max_bytes
 
 
 class OffsetOutOfRange(Failure):
@@ -520,8 +519,10 @@ class Fetcher:
         if not configs.starts_small:
             return configs.max_bytes
         first_bytes = FIRST_FETCH_BYTES // max(len(self._network.topology.nodes), 1)
+        grown_bytes = self._network.fetch_bytes
         # Idle connections count too, because they keep their buffers.
-        grown_bytes = min(self._network.fetch_bytes, ALL_FETCHES_BYTES // max(self._network.brokers_in_use, 1))
+        if (broker_count := self._network.brokers_in_use) > FEW_LEADERS:
+            grown_bytes = min(grown_bytes, configs.shared_bytes // broker_count)
         return min(max(first_bytes, grown_bytes, configs.min_bytes), configs.max_bytes)
 
     def _on_fetched(

@@ -310,6 +310,7 @@ class FetchConfig(NamedTuple):
     # The duration of auto.offset.reset=by_duration.
     reset_duration_ms: int = 0
     starts_small: bool = True  # responses reach `max_bytes` only on a link that is fast enough
+    shared_bytes: int = 150 << 20  # for the responses of more than three leaders together; not a client config
 
     @classmethod
     def of(cls, texts: Mapping[str, str]) -> Self:

@@ -28,6 +28,8 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 SAMPLES = 3  # how many places of a range an estimate samples
 SAMPLE_BYTES = 1 << 16  # the bytes read per sample
+# Less than a consumer's: copy and sql also hold 32 MB of records in several forms, and a copy reads two clusters.
+SHARED_FETCH_BYTES = 60 << 20
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when its offsets are needed
 
 
@@ -53,7 +55,9 @@ class RangeSource:
         notice: Callable[[str], None] = lambda text: None,
         identity: TopicIdentities | None = None,
     ) -> None:
-        self._configs = FetchConfig.of(connection.configs)._replace(committed=committed)
+        self._configs = FetchConfig.of(connection.configs)._replace(
+            committed=committed, shared_bytes=SHARED_FETCH_BYTES
+        )
         self.identity = identity or TopicIdentities()
         self.network = Network(connection, notice=notice, check_metadata=self.identity.check)
         self._topics: set[str] = set()

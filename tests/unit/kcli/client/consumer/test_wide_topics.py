@@ -4,14 +4,15 @@ import random
 
 import pytest
 
-from kcli.client.consumer.fetcher import ALL_FETCHES_BYTES
+from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.records.plan.console import StartOffset
 from kcli.records.ranges.merge import Match, Merge
-from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.offset_range import Bounds, OffsetRange
 from kcli.records.ranges.reader import RangeReader
+from kcli.records.ranges.source import RangeSource
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
 from tests.support.call_counts import counted_calls
@@ -43,9 +44,20 @@ def test_more_than_three_leaders_share_a_limit(brokers, configs, max_bytes):
     with LogCluster({"t": brokers}, nodes=brokers) as cluster, reader(cluster, configs) as consumer:
         filled(cluster, batches=1)
         consumer.until_known()
-        consumer.network.fetch_bytes = ALL_FETCHES_BYTES  # a fast link
+        consumer.network.fetch_bytes = 150 * MB  # a fast link
         consumer.fetcher.assign(dict.fromkeys(partitions_of(cluster), 0))
         consumer.until(T0, 5)
+        assert {request.max_bytes for request in requests_of(cluster, "Fetch")} == {max_bytes}
+
+
+@pytest.mark.parametrize(("brokers", "max_bytes"), [(3, 50 * MB), (10, 6 * MB)])
+def test_readers_of_ranges_share_a_lower_limit(brokers, max_bytes):
+    with LogCluster({"t": brokers}, nodes=brokers) as cluster:
+        filled(cluster, batches=1)
+        with RangeSource(Connection((cluster.nodes[0].address,), {}), committed=False) as source:
+            ranges = source.resolve(source.partitions(["t"]), Bounds())
+            source.network.fetch_bytes = 150 * MB
+            assert len([*source.read(ranges)]) == brokers
         assert {request.max_bytes for request in requests_of(cluster, "Fetch")} == {max_bytes}
 
 
