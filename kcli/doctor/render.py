@@ -108,7 +108,7 @@ def _summarized(findings: Sequence[Finding]) -> list[tuple[Finding, list[Fact]]]
     """If many brokers are unreachable in the same way, keep the first one's finding, with the ids of the others."""
     brokers_by_text: dict[tuple[str, str | None], list[Fact]] = {}
     for finding in findings:
-        if finding.facts.keys() == {"broker", "address"}:
+        if finding.facts.keys() == {"broker", "address"} or (finding.check == "offline" and "broker" in finding.facts):
             brokers_by_text.setdefault((finding.message, finding.advice), []).append(finding.facts["broker"])
     shown: list[tuple[Finding, list[Fact]]] = []
     for finding in findings:

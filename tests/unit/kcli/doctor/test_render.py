@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import Broker, Cluster
+from kcli.client.model import Broker, Cluster, Partition, Topic, TopicDescription
 from kcli.doctor import plan, render
 from kcli.doctor.model import NO_NAME, NO_RESPONSE, TOO_SLOW, ConnectionProblem, Snapshot
 
@@ -24,6 +24,14 @@ def test_terminal_summarizes_many_silent_brokers() -> None:
         "          The same applies to brokers 2, 3, 4, 5, 6 and 232 more. To list all, add '| cat'.",
         "238 warnings; 2 checks of 300 brokers.",
     ]
+
+
+def test_terminal_summarizes_many_unreachable_leaders() -> None:
+    topic = Topic("t", "id", tuple(Partition(broker, broker, (broker,), (broker,)) for broker in range(20)))
+    problems = dict.fromkeys(range(1, 20), ConnectionProblem(NO_RESPONSE, "failed"))
+    snapshot = Snapshot(0, cluster=CLUSTER, topics=(TopicDescription(topic, (), 1, {}),), contact_problems=problems)
+    text = render.text(plan.run_checks(snapshot, ["offline"]), snapshot, ["offline"], (), 120)
+    assert (text.count("is unreachable"), text.count("The same applies to brokers 2, 3,")) == (1, 1)
 
 
 def test_summary_hides_no_broker_with_another_problem() -> None:
