@@ -15,8 +15,8 @@ from kcli.groups.sample_reader import SampleReader
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import HEADER_SIZE, MAGIC, Header, header
 
-# A truncated batch is not fetched again if no record is later than the first by more than this. Most batches of a busy
-# topic are large, and span a few milliseconds.
+# A truncated batch is not fetched again if its newest record is at most this much later than the first. Most batches of
+# a busy topic are large, and span a few milliseconds.
 PRECISION_MS = 1000
 GROWTH = 8  # each round reads this many times more pieces of a partition
 # The header of a message before Kafka 0.11, which may wrap other messages: the last offset, the length of the rest, a
@@ -124,7 +124,8 @@ class _PieceReader:
             return batch
         # A group has read a part of this batch: its records are needed.
         if len(data) < head.size:
-            if abs(head.max_timestamp - timestamp_ms) > PRECISION_MS:  # the base can be a delete horizon (KIP-534)
+            # If the first record is the newest, or the base is a delete horizon (KIP-534), the span is unknown.
+            if not (head.has_append_time or 0 < head.max_timestamp - timestamp_ms <= PRECISION_MS):
                 self._truncated[partition, offsets[inside]] = head.size
             return batch
         records = FetchedBatch(*partition, head, data, batch.start).records()

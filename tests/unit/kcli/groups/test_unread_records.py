@@ -48,6 +48,11 @@ class Cluster:
         return [count_unread(KnownLog(0, end, pieces), offset) for pieces in logs.values() for offset in offsets]
 
 
+def test_a_large_batch_that_begins_with_its_newest_record_is_read_in_full():
+    newest_first = build([Record(offset, (48 - offset) * HOUR_MS, None, bytes(4000)) for offset in range(48)])
+    assert Cluster([1], newest_first).unread(47) == [UnreadRecords(1, True, HOUR_MS)]
+
+
 def test_each_group_inside_a_large_batch_gets_the_time_of_its_first_unread_record():
     cluster = Cluster([1], batch(range(48)))
     assert cluster.unread(0, 5, 47) == [UnreadRecords(48 - offset, True, offset * HOUR_MS) for offset in (0, 5, 47)]
