@@ -289,10 +289,9 @@ def _waited_for_fencing(
     needed = {*cordons.brokers_to_configure(admin, suspects & planner.cordons.keys())}
     if plan_options.is_carried_out:
         needed |= survivors_of_plan(layout, moves)
-        if planner.demoted:
-            planned = layout.after(moves)
-            affected = _pending_elections(admin, planner, planned).union(moves) & planned.partitions.keys()
-            needed |= {planned.partitions[partition][0] for partition in affected}
+        # If a leader has failed, a demoted broker may have to take over even a partition that the plan leaves alone.
+        planned = {**layout.partitions, **moves}.values()
+        needed |= {replicas[0] for replicas in planned if {*replicas[1:]} & {*planner.demoted}}
     return plan_options.fencing_guard.wait_for(needed & suspects)
 
 

@@ -232,6 +232,12 @@ def test_a_demotion_passes_over_a_preferred_replica_that_has_crashed(story, reas
     assert (reassign("demote 0 --yes")[0], story.cluster.topics["t"][0].leader) == (0, 1)
 
 
+def test_a_demotion_fails_if_its_broker_has_to_take_over_from_a_crashed_leader(story, reassign):
+    story.topic("t", (2, 0))
+    story.cluster.crash_broker(2)
+    assert (reassign("demote 0 --yes")[0], story.cluster.topics["t"][0].leader) == (1, 0)
+
+
 def test_a_running_demotion_elects_no_broker_that_has_crashed(story):
     story.topic("t", (0, 2))
     story.ann.apply(plan(t=[(2, 0)])._replace(demoted=(0,)), options(broker_timeout_ms=5000))
