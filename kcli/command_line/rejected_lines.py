@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import takewhile
 
-from kcli.client.connection import target
+from kcli.client.connection import contexts, target
 from kcli.command_line import conventions, guesses, old_names
 from kcli.text import spelling
 
@@ -68,7 +68,7 @@ def is_dry_run(words: Sequence[str]) -> bool:
 
 
 def has_unexplained_word(words: Sequence[str], known_options: Iterable[str]) -> bool:
-    """Whether the line has an unknown option, or an address or properties file that advice does not repeat.
+    """Whether the line has an unknown option, or an address, context or properties file that advice does not repeat.
 
     Such a word may be meant to select a cluster, to limit the change, or to ask for a preview.
     """
@@ -78,6 +78,8 @@ def has_unexplained_word(words: Sequence[str], known_options: Iterable[str]) -> 
     if not all(name in known or is_dry_run([name]) or _may_select_cluster(name) for name, _ in typed):
         return True
     values = [value for name, value in typed if name in repeated or _may_select_cluster(name)]
+    if not has_selector(words) and {*words}.intersection(contexts.saved_names()).difference(values):
+        return True
     explained_values = tuple(filter(looks_like_cluster, values))
     return any(looks_like_cluster(word) and not word.endswith(explained_values) for word in words)
 

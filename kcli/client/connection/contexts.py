@@ -148,10 +148,14 @@ def configs_of(contexts: Contexts, name: str, source: str = "") -> dict[str, str
 
 def complete_name(ctx: object, param: object, incomplete: str) -> list[str]:
     """Return the context names that start with `incomplete`, for shell completion."""
+    return [name for name in saved_names() if name.startswith(incomplete)]
+
+
+def saved_names() -> list[str]:
     try:
-        return [name for name in sorted(load().named) if name.startswith(incomplete)]
+        return sorted(load().named)
     except ConfigurationError:
-        return []  # completion must not print errors
+        return []  # completion and advice must not print errors
 
 
 def load() -> Contexts:

@@ -254,5 +254,5 @@ def _without_pem_lines(entries: list["Property"], path: str) -> list["Property"]
 
 def _unreadable(path: str, error: OSError) -> ConfigurationError:
     return UnreadableFile(
-        f"Cannot read {path or 'the properties file'}: {error.strerror if path else 'its name is empty'}"
+        f"Cannot read {hide_secrets(path) or 'the properties file'}: {error.strerror if path else 'its name is empty'}"
     )

@@ -5,7 +5,7 @@ import shlex
 
 import pytest
 
-from kcli.client.connection import target
+from kcli.client.connection import contexts, properties, target
 from kcli.command_line import connecting, hints, kafka_scripts, old_names, rejected_lines
 from kcli.command_line.conventions import Hint
 from kcli.errors import ConfigurationError
@@ -166,6 +166,18 @@ def test_every_command_of_a_hint_gets_the_placeholder(line):
     assert {command.split()[-1] for command in suggested(line)} == {"HOST:PORT"}
 
 
+def test_a_stray_context_name_does_not_become_the_default_cluster(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    contexts.save(contexts.Contexts(None, {"stg": {"bootstrap-server": "a:9092"}}))
+    assert advice("topics purge orders stg").endswith("--bootstrap-server HOST:PORT")
+    assert "HOST:PORT" not in advice("topics purge --topic stg")
+
+
+def test_a_secret_in_the_place_of_a_properties_file_is_not_shown():
+    with pytest.raises(ConfigurationError, match=r"Cannot read sasl.password=\*\*\*:"):
+        properties.load("sasl.password=swordfish")
+
+
 def test_the_word_that_a_hint_is_about_does_not_cause_a_placeholder():
     assert [line for line in mistakes() if "HOST:PORT" in advice(line.format(""))] == []
 
@@ -276,3 +288,7 @@ def test_peek_is_rejected_with_a_group_whose_offsets_it_would_commit(options):
 )
 def test_a_record_count_still_works_with_a_group(options):
     assert parse(f"consume orders {options}").values["peek"]
+
+
+def test_peek_is_accepted_for_a_group_that_commits_nothing():
+    assert parse("consume orders -g billing -X enable.auto.commit=false --peek --max 3").command is not None
