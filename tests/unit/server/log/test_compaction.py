@@ -13,7 +13,7 @@ from kcli_server.background.inline_workers import InlineWorkers
 from kcli_server.log import dirty_ratio
 from kcli_server.log.compaction_round import CompactionRound, RoundLimits
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
-from kcli_server.ports import ProcessJob
+from kcli_server.ports import SYNCS, ProcessJob, ThreadJob
 from tests.sim.disk import MemoryDisk
 from tests.support.server_parts.logs import (
     ABORT,
@@ -138,6 +138,32 @@ def test_a_record_that_is_truncated_during_a_round_supersedes_nothing() -> None:
     workers.on_result(rewritten_segment)
     assert (found(log), cleaning.cleaned_to, ended) == ([(0, "a", "1")], 0, [None])
     assert not [name for name in disk.list(DIRECTORY) if name.endswith(".cleaned")]
+
+
+def test_a_shutdown_completes_the_swap_of_a_compacted_segment() -> None:
+    class StalledThreads(InlineWorkers):
+        def run_in_thread(self, job: ThreadJob, queue: str = SYNCS) -> None:
+            pass
+
+    disk, ended = new_disk(), list[Exception | None]()
+    log = filled(disk, put(("a", "1")), put(("a", "2")))
+    CompactionRound(log, 0, NOW, RoundLimits(1 << 20, float("inf")), "one").begin(StalledThreads(disk), ended.append)
+    assert ended == []
+    assert found(reopened(log, disk, clean=True, **CONFIGS)) == [(1, "a", "2")]
+    assert ended == [None]
+
+
+def test_compaction_keeps_the_state_of_a_producer_whose_batches_were_deleted() -> None:
+    log = filled(new_disk(), idempotent(7, 0, key=b"old"))
+    log.advance_log_start(1)
+    log.tick(0, NOW, log.leo)
+    for key in "aab":
+        log.append(put((key, "v")), 0, NOW)
+    log.roll(NOW)
+    log.hw = log.leo
+    compacted(log)
+    log.truncate_to(3)
+    assert log.append(idempotent(7, 0, key=b"old"), 0, NOW).duplicate
 
 
 def test_the_last_batch_stays_without_records_so_that_consumers_reach_the_end() -> None:

@@ -57,6 +57,12 @@ def names(disk: MemoryDisk) -> list[str]:
     return [f"{name.split('.')[0]}{name[name.rfind('-') :]}" if "." in name else name for name in directories]
 
 
+def test_a_future_log_in_a_failed_directory_is_not_listed() -> None:
+    dirs, _, _ = moving(Node())
+    dirs.dirs[1].fail(OSError(EIO, "Input/output error"))
+    assert list(dirs.future_logs) == []
+
+
 def test_caught_up_future_log_replaces_the_current_log() -> None:
     node = Node()
     dirs, log, copy = moving(node)

@@ -1,6 +1,7 @@
 """OsDisk on a real file system."""
 
 import contextlib
+import ctypes
 import errno
 import fcntl
 import os
@@ -35,6 +36,23 @@ def test_a_file_is_written_read_truncated_and_synced(tmp_path: Path) -> None:
     assert (file.size(), disk.size(path), disk.read(path)) == (5, 5, b"hello")
     file.close()
     file.close()
+
+
+def test_replacing_a_file_never_writes_into_the_old_one(tmp_path: Path) -> None:
+    """A crash could otherwise leave half of a checkpoint."""
+    disk, path = OsDisk(), f"{tmp_path}/checkpoint"
+    disk.replace(path, b"old")
+    with contextlib.closing(disk.open(path)) as old_file:
+        disk.replace(path, b"new")
+        assert (old_file.pread(10, 0), disk.read(path)) == (b"old", b"new")
+
+
+def test_a_system_without_syncfs_syncs_all_volumes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    calls = list[str]()
+    monkeypatch.setattr(ctypes, "CDLL", lambda name, use_errno: object())
+    monkeypatch.setattr(os, "sync", lambda: calls.append("sync"))
+    OsDisk().sync_volume(str(tmp_path))
+    assert calls == ["sync"]
 
 
 def test_data_that_was_just_written_is_in_the_page_cache(tmp_path: Path) -> None:

@@ -5,6 +5,8 @@ from typing import Any
 import pytest
 
 from kcli_protocol.errors import Rejected
+from kcli_server.log import producer_snapshots
+from kcli_server.log.log_loader import LogCheckpoint
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.ports import SYNCS, ThreadJob
@@ -115,3 +117,45 @@ def test_batches_that_were_found_before_a_truncation_are_not_read_from_their_suc
     log.append(records(size=5000, key=b"successor"), 1, NOW)
     with pytest.raises(Rejected, match="was truncated"):
         unread.read(0, len(unread))
+
+
+@pytest.mark.parametrize("offset", [2, 3])
+def test_truncating_the_batch_that_contains_the_log_start_leaves_an_empty_log_there(offset: int) -> None:
+    log = open_log(new_disk())
+    log.append(records(5), 0, NOW)
+    log.advance_log_start(2)
+    log.truncate_to(offset)
+    assert (log.log_start_offset, log.leo, log.size) == (2, 2, 0)
+
+
+def test_truncation_to_the_log_start_also_removes_the_batches_before_it() -> None:
+    log = open_log(new_disk())
+    for _ in range(2):
+        log.append(records(2), 0, NOW)
+    log.advance_log_start(2)
+    log.truncate_to(2)
+    assert (log.log_start_offset, log.leo, log.size) == (2, 2, 0)
+
+
+def test_truncation_ignores_a_leftover_producer_snapshot_from_before_the_first_segment() -> None:
+    """The marker that ended its open transaction was in a deleted segment."""
+    disk = new_disk()
+    deleted = open_log(new_disk())
+    deleted.append(idempotent(7, 0, transactional=True), 0, NOW)
+    log = open_log(disk, checkpoint=LogCheckpoint(log_start=5))
+    producer_snapshots.write(disk, log.path, deleted.leo, deleted.producers)
+    for _ in range(2):
+        log.append(records(), 0, NOW)
+    log.truncate_to(6)
+    assert log.lso(log.leo) == 6
+
+
+def test_retention_continues_before_its_next_check_after_the_syncs_that_it_waited_for() -> None:
+    owner = ManualOwner()
+    log = open_log(new_disk(), retention_bytes=0, owner=owner)
+    log.append(records(), 0, NOW)
+    for is_retention_due in (True, False, False):
+        log.tick(0, NOW, log.leo, retain=is_retention_due)
+        while owner.jobs:
+            owner.do()
+    assert log.log_start_offset == 1

@@ -349,3 +349,8 @@ def test_a_keyed_record_that_does_not_fit_leaves_the_batch_unchanged() -> None:
     assert batch.add_keyed(chunk, [0], START_MS, 200, "first") == 1
     assert batch.add_keyed(chunk, [0], START_MS + 1, 200, "second") == 0
     assert (batch.count, batch.max_ms, batch.marks) == (1, START_MS, [("first", [0])])
+
+
+@pytest.mark.parametrize(("size", "expected"), [(0, None), (HEADER_SIZE - 1, None), (HEADER_SIZE, START_MS)])
+def test_the_first_timestamp_needs_only_a_complete_header(size: int, expected: int | None) -> None:
+    assert decoding.first_timestamp(memoryview(raw(values_batch([b"v"]))[:size])) == expected

@@ -78,7 +78,7 @@ def test_broker_faults_cause_no_lost_duplicate_or_reordered_records(troubles: li
         producer = sent(cluster)
         assert cluster.values() == VALUES
         assert not cluster.troubles
-    assert (producer.delivered, producer.failed) == (400, [])
+    assert (producer.delivered, producer.failed, producer.producer.repeated_count) == (400, [], 0)
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
@@ -410,6 +410,12 @@ def test_round_robin_partitioner_ignores_keys() -> None:
         assert [cluster.logs["t", index].values() for index in range(3)] == [VALUES[index:9:3] for index in range(3)]
 
 
+def test_a_record_that_is_too_large_is_reported_with_its_partition() -> None:
+    with LogCluster({"t": 3}) as cluster, sender(cluster, max_request_size="1000") as producer:
+        producer.producer.send("t", None, bytes(1000), partition=2)
+    assert [failed.partition for failed in producer.failed] == [2]
+
+
 def test_explicit_partition_overrides_the_key() -> None:
     with LogCluster({"t": 4}) as cluster, sender(cluster) as producer:
         producer.producer.send("t", b"key", b"v", [("h", b"x")], partition=2)
@@ -566,6 +572,13 @@ def test_records_without_a_key_prefer_leaders_in_the_clients_rack(rack: str, par
         cluster.racks = {0: "a", 1: "b"}
         sent(cluster, partitioner_rack_aware="true", client_rack=rack)
     assert {index for (_, index), log in cluster.logs.items() if log.values()} == partitions
+
+
+def test_a_producer_without_a_rack_does_not_prefer_leaders_without_one() -> None:
+    with LogCluster({"t": 2}, nodes=2) as cluster:
+        cluster.racks = {0: "a"}
+        sent(cluster)
+    assert all(log.values() for log in cluster.logs.values())
 
 
 def test_a_rack_aware_partitioner_needs_a_rack() -> None:

@@ -323,3 +323,12 @@ def test_a_rebalance_during_sync_group_leads_to_another_join() -> None:
     member = joining()
     member.on_joined(0, JoinResult(0, ME, False, ()))
     assert member.on_synced(0, ErrorCode.REBALANCE_IN_PROGRESS, b"") == [JoinGroup("me", ("t",))]
+
+
+def test_a_leaving_member_reports_that_a_rebalance_rejected_its_last_commit() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    assert member.leave(0) == [CommitOffsets(ME, {T0: 12})]
+    notice, *_, request = member.on_commit(0, {T0: ErrorCode.REBALANCE_IN_PROGRESS}, {T0: 12})
+    assert notice.text.startswith("The last offsets were not committed")
+    assert isinstance(request, LeaveGroup)

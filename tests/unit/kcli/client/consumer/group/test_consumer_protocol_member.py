@@ -183,3 +183,11 @@ def test_a_partition_is_not_given_up_before_its_failed_commit_is_repeated() -> N
     (commit,) = member.on_consumer_heartbeat(0, 0, None, 1, BEAT_MS, frozenset({T0}))
     assert member.on_commit(0, {T1: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS}, {T1: 15}) == []
     assert member.on_time(CONFIGS.backoff_ms) == [commit] == [CommitOffsets(at(1), {T1: 15})]
+
+
+def test_a_moved_coordinator_is_looked_up_after_retry_backoff_ms() -> None:
+    member = joined()
+    member.on_time(BEAT_MS)
+    assert member.on_consumer_heartbeat(BEAT_MS, ErrorCode.NOT_COORDINATOR, None, 0, 0, None) == []
+    assert member.on_time(BEAT_MS + CONFIGS.backoff_ms - 1) == []
+    assert member.on_time(BEAT_MS + CONFIGS.backoff_ms) == [FindCoordinator()]

@@ -67,6 +67,13 @@ def test_explicit_renewal_is_sent_in_share_acknowledge_not_share_fetch() -> None
     )
 
 
+def test_nothing_is_fetched_during_the_backoff_after_an_error() -> None:
+    session = opened(PLACE)
+    session.pause_ms = 100
+    assert session.next_request(99, wants_records=True, renewal_is_supported=True) is None
+    assert session.next_request(100, wants_records=True, renewal_is_supported=True) == ShareFetch(1, (), (), {})
+
+
 def test_final_request_waits_for_the_pending_fetch() -> None:
     session = opened(PLACE)
     session.records_of(PLACE).acquire(0, 1)
