@@ -275,7 +275,9 @@ def test_a_wait_ends_at_its_timeout(line, seconds, code, world, script, tmp_path
     assert (run_json(line, world, tmp_path)[1], sum(pauses)) == (code, seconds)
 
 
-@pytest.mark.parametrize(("topics", "selection"), [("abcdefghij", " a b c d e f g h i j"), ("abcdefghijk", "")])
+@pytest.mark.parametrize(
+    ("topics", "selection"), [("abcdefghij", " a b c d e f g h i j"), ("abcdefghijk", " --path-to-json-file plan.json")]
+)
 def test_the_election_that_verify_suggests_lists_up_to_ten_topics(topics, selection, script, tmp_path):
     script("\n".join(f"topic {topic} 2:12:12" for topic in topics))
     partitions = [{"topic": topic, "partition": 0, "replicas": [1, 2]} for topic in topics]
