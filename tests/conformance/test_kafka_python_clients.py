@@ -3,7 +3,6 @@
 tests/test_wheel.py runs both with the oldest kafka-python that kcli accepts.
 """
 
-import gc
 import json
 import signal
 import subprocess
@@ -19,9 +18,6 @@ from kcli.testing import Cluster
 from tests.support.project.schemas import validate
 from tests.support.running import in_process
 
-# kafka-python can leave a socket open if a consumer is closed while it connects or sends.
-pytestmark = pytest.mark.filterwarnings("ignore:unclosed <ssl.SSLSocket:ResourceWarning")
-
 SCHEMAS = Path(__file__).parents[2] / "schemas/output"
 CONFIG = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
 
@@ -30,7 +26,6 @@ CONFIG = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partit
 def shared_cluster(tmp_path_factory):
     with Cluster(tmp_path_factory.mktemp("cluster"), secure=True, config=CONFIG) as cluster:
         yield cluster
-    gc.collect()  # or else the warning about an open socket would fail a later test
 
 
 @pytest.fixture
