@@ -37,6 +37,7 @@ MAIN_JOBS = (
 )  # fmt: skip
 EXAMPLES = [example for example in connecting_examples() if IS_THOROUGH or example.name in MAIN_JOBS]
 CONFIGS = {
+    "auto.leader.rebalance.enable": "false",  # its election, every five minutes, would count as the effect of a line
     "group.initial.rebalance.delay.ms": "0",
     "offsets.topic.num.partitions": "1",
     "transaction.state.log.num.partitions": "1",
