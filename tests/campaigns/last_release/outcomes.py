@@ -10,12 +10,13 @@ from tests.campaigns.last_release.versions import Line
 
 PROMPT = re.compile(r"(?m)^.*(?:\[y/N\]|\(y/n\)|name of the context:)")
 NUMBER = r"(?<![\w.])-?\d+(?:,\d{3})*(?:\.\d+)?"
-# What differs between two runs of one version, and what takes its place.
+# What differs between two runs in any case, and what takes its place.
 VARYING = {
     r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d[\d:.+]*Z?|\d\d:\d\d:\d\d[\d.]*": "TIME",
     r"\b\d{8}-\d{6}[\w-]*|\b1\d{9}(\d{3})?(\.\d+)?\b": "TIME",
     r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b": "ID",
     r"\b((?:console|perf|test)-[a-z-]+)[\d-]+": r"\1ID",
+    r'"kcli": "[\d.]+"': '"kcli": "VERSION"',
     r"127\.0\.0\.1:\d+": "ADDRESS",
     r"/\S*/kcli-last-release-\w+/\w+": "DIRECTORY",
     rf"{NUMBER} ?(ms|s|seconds?)\b": "# s",

@@ -70,6 +70,10 @@ def test_a_pipe_may_gain_lines_but_not_change_them():
     assert kinds("topics list", old, shown('{\n  "name": "orders"\n}'), Caller.PIPE) == ["output"]
 
 
+def test_a_benchmark_result_may_have_another_patch_version():
+    assert kinds("perf produce --json", shown('"kcli": "1.0.0"'), shown('"kcli": "1.0.1"'), Caller.PIPE) == []
+
+
 def test_a_guide_keeps_the_exit_code_of_each_step_and_its_end_state():
     old = Transcript({"perf merge": ["0", "1"], "undo": ["0"]}, {"acls --list": ["ann", "bob"]})
     new = Transcript({"perf merge": ["0", "0"], "undo": ["0"]}, {"acls --list": ["bob"]})
