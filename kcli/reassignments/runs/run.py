@@ -174,7 +174,7 @@ class Run:
         for changes in actions.config_changes:
             self._change_throttles(changes, previous.throttle)
         self._start(actions.start, cluster, checked)
-        self._elect(actions.elect, time_ms)
+        self._elect(actions.elect, time_ms, cluster.topic_ids)
         if self._watch:
             self.state = self._watch.look(self.state, self.decision, cluster, self._observer.surveyed_topics, time_ms)
         if self.decision.is_finished:
@@ -214,7 +214,7 @@ class Run:
         if self._check is None or self.state.is_stopping:
             return True
         elections = self._check.step(self._goal, self.decision, self.elected, self.rejected_elections, time_ms)
-        self._elect(elections, time_ms)
+        self._elect(elections, time_ms, topic_ids={})
         return self._check.is_finished
 
     def _report(self, previous: RunState, cluster: Observation) -> None:
@@ -341,16 +341,22 @@ class Run:
                     responses[partition] = BrokerError(result.code, message)
         return responses
 
-    def _without_awaited_leaders(self, partitions: Sequence[TopicPartition]) -> list[TopicPartition]:
-        described = partitions_of(self._observer.describe_topics(sorted({topic for topic, _ in partitions})))
+    def _still_electable(
+        self, partitions: Sequence[TopicPartition], topic_ids: Mapping[str, str]
+    ) -> list[TopicPartition]:
+        """Leave out a partition if its new leader does not respond, or its topic no longer has the given ID."""
+        topics = self._observer.describe_topics(sorted({topic for topic, _ in partitions}))
+        replaced = {topic.name for topic in topics if topic.id != topic_ids.get(topic.name, topic.id)}
+        partitions = [partition for partition in partitions if partition.topic not in replaced]
+        described = partitions_of(topics)
         leaders = {partition: described[partition].replicas[0] for partition in partitions if partition in described}
         awaited = self._fencing_guard.awaited({*leaders.values()})
         return [partition for partition in partitions if leaders.get(partition) not in awaited]
 
-    def _elect(self, partitions: Sequence[TopicPartition], time_ms: int) -> None:
+    def _elect(self, partitions: Sequence[TopicPartition], time_ms: int, topic_ids: Mapping[str, str]) -> None:
         """Elect the preferred leaders. A rejection is only recorded: `GoalCheck` decides whether it fails the run."""
         if partitions and self._is_demotion:
-            partitions = self._without_awaited_leaders(partitions)
+            partitions = self._still_electable(partitions, topic_ids)
         if not partitions:
             return
         try:

@@ -243,3 +243,15 @@ def test_a_running_demotion_elects_no_broker_that_has_crashed(story):
     story.ann.apply(plan(t=[(2, 0)])._replace(demoted=(0,)), options(broker_timeout_ms=5000))
     story.cluster.crash_broker(2)
     assert (story.finish(story.ann).data["outcome"], story.sent("elect_leaders")) == ("failed", [])
+
+
+def test_a_demotion_fails_if_its_topic_is_replaced_just_before_the_election(story):
+    def replace_topic_once_it_is_seen_reordered(name, arguments, is_done):
+        if is_done and name.startswith("describe_topics") and story.replicas("t") == [(2, 0)]:
+            story.cluster.delete_topic("t")
+            story.topic("t", (0, 2))
+
+    story.topic("t", (0, 2))
+    story.ann.apply(plan(t=[(2, 0)])._replace(demoted=(0,)), options())
+    story.ann.admin.interfere = replace_topic_once_it_is_seen_reordered
+    assert (story.finish(story.ann).data["outcome"], story.cluster.topics["t"][0].leader) == ("failed", 0)
