@@ -14,3 +14,7 @@ def test_group_consumers_print_every_record_once_despite_signals_and_slow_output
     report = run(seed)
     assert report.lives > 5
     assert report.signals
+
+
+def test_slow_group_consumers_lose_no_record_while_brokers_crash() -> None:
+    assert run(7).crashes

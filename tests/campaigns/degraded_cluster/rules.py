@@ -12,7 +12,6 @@ from tests.campaigns.interrupted_changes.site import CRASHED
 # An output line that says that something could not be seen or done.
 NOTICE = re.compile(
     r"(?i)authoriz|permission|visible|not allowed|denied|may not|unknown|cannot|could not|not checked|--explain"
-    r"|that this user may describe"
 )
 # A line about the run itself, or advice.
 NOT_ABOUT_CLUSTER = re.compile(r"^(Processed a total|Searched \d|Error while executing)|\bkcli [a-z]|SHOW TABLES")
