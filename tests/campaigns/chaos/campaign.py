@@ -26,7 +26,7 @@ from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS, Node
 from tests.support.waiting import SLOW_STEP_S, until
 from tests.support.workloads.clients import create_topic
 from tests.support.workloads.history import Anomaly
-from tests.support.workloads.workload import Workload
+from tests.support.workloads.workload import ReaderHangs, Workload
 
 TOPIC, METADATA = "chaos", "__cluster_metadata-0"
 PARTITIONS, REPLICAS, MIN_ISR = 12, 3, 2
@@ -82,9 +82,12 @@ class Report:
     anomalies: list[Anomaly] = field(default_factory=list)
     gaps: dict[str, list[float]] = field(default_factory=dict)
     slowest_admin_s: float = 0.0
+    reader_hangs: bool = False
 
     def void(self, plan: Plan) -> str:
-        """Return why the run is inconclusive (too few faults or records), or "" if it is conclusive."""
+        """Return why the run is inconclusive, or "" if it is conclusive."""
+        if self.reader_hangs:
+            return "librdkafka's consumer hangs"
         count, records = plan.floors
         if len(self.faults) < count or self.acknowledged < records:
             return f"{len(self.faults)} faults of {count}, {self.acknowledged} acknowledged records of {records}"
@@ -126,7 +129,10 @@ class Campaign:
                 self._in_sync(HEAL_S, "at the end")
                 self._over_ns = monotonic_ns()
                 admin.stop()
-                load.stop()
+                try:
+                    load.stop()
+                except ReaderHangs:
+                    self.report.reader_hangs = True
                 self._judge(load, admin, before)
             except BaseException:
                 admin.abandon()

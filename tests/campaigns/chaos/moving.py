@@ -41,6 +41,7 @@ CANCELS, END_S, REQUEST_TIMEOUT_MS = 0.5, 120, 5_000
 MOVED_BYTES, VALUE_BYTES = 60_000_000, 100_000
 MIN_RATIO, MAX_RATIO = 0.9, 1.3  # allowed duration of a move, as a multiple of bytes / rate
 DRAINED_PARTITIONS, DRAINED = 8, 3
+ATTEMPTS = 3
 
 
 class Moving(Campaign):
@@ -100,14 +101,26 @@ def admin_of(cluster: Cluster) -> KafkaAdmin:
 
 
 def campaign(directory: Path, seed: int, seconds: float) -> int:
+    """Run the campaign. A run without anomalies is repeated if its reader hangs, which many moves make likelier."""
+    for attempt in range(1, ATTEMPTS + 1):
+        report = _run_once(directory / f"attempt-{attempt}", seed, seconds)
+        if report.anomalies:
+            return 1
+        if not report.reader_hangs:
+            return 0
+        say(f"Attempt {attempt} of {ATTEMPTS} is inconclusive: librdkafka's consumer hangs.")
+    return 2
+
+
+def _run_once(directory: Path, seed: int, seconds: float) -> Report:
     plan = Plan(seconds, BROKERS, kinds=("kill",), partitions=PARTITIONS)
     moving = Moving(plan, directory, seed, say)
-    report: Report = moving.run()
+    report = moving.run()
     say(f"{len(report.faults)} faults, {report.acknowledged} acknowledged, {moving.moves} moves, "
         f"{moving.cancels} cancelled, {len(report.anomalies)} anomalies")  # fmt: skip
     for anomaly in report.anomalies[:20]:
         say(f"  {anomaly}")
-    return 1 if report.anomalies else 0
+    return report
 
 
 def measured(directory: Path, rate: int) -> int:

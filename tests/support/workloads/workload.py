@@ -19,12 +19,22 @@ from tests.support.workloads.history import FINAL, Event
 
 MAX_UNACKNOWLEDGED = 500
 FLUSH_S = 60
+STOP_S = 240  # longer than a flush, and than the timeouts of the end offsets of 100 partitions
+READER = "reader"
 PAUSE_S = 0.01
 FILLER = "."
 # Errors that a broker returns only if it did not write; after any other error the write may have happened.
 REJECTIONS = {"MSG_SIZE_TOO_LARGE", "INVALID_TIMESTAMP", "TOPIC_AUTHORIZATION_FAILED", "INVALID_MSG"}
 LOST_PLACE = (confluent_kafka.KafkaError._AUTO_OFFSET_RESET, confluent_kafka.KafkaError.OFFSET_OUT_OF_RANGE)
 Kind = Literal["invoke", "ok", "fail", "info"]
+
+
+class ReaderHangs(TimeoutError):
+    """The producers have stopped, but the reader has not. The history can be judged, but may lack some reads.
+
+    A consumer of librdkafka 2.16 can deadlock if a broker leaves the metadata during the validation of an offset:
+    rd_kafka_toppar_undelegate and rd_kafka_toppar_handle_OffsetForLeaderEpoch take two locks in opposite orders.
+    """
 
 
 class Workload:
@@ -59,7 +69,7 @@ class Workload:
         self._configs = {"reconnect.backoff.max.ms": 200} if configs is None else configs
         self._stopping = threading.Event()
         self._failures: list[BaseException] = []
-        mains = [(self._produce, f"p{number}") for number in range(producers)] + [(self._read, "reader")]
+        mains = [(self._produce, f"p{number}") for number in range(producers)] + [(self._read, READER)]
         self._threads = [threading.Thread(target=self._guard, args=main, name=main[1], daemon=True) for main in mains]
 
     def start(self) -> None:
@@ -69,10 +79,14 @@ class Workload:
     def stop(self) -> None:
         """Wait for all responses, and stop the producers. All brokers must be running."""
         self._stopping.set()
+        deadline = monotonic() + STOP_S
         for thread in self._threads:
-            thread.join()
+            thread.join(deadline - monotonic())
         if self._failures:
             raise self._failures[0]
+        if hanging := [thread.name for thread in self._threads if thread.is_alive()]:
+            message = f"waited {STOP_S} s for these clients to stop: {', '.join(hanging)}"
+            raise ReaderHangs(message) if hanging == [READER] else TimeoutError(message)
 
     def abandon(self) -> None:
         """Stop without waiting for responses."""
