@@ -255,9 +255,20 @@ def test_wait_until_consumed_uses_acknowledgements_of_a_share_group(cluster):
     cluster.wait_until_consumed("workers")
 
 
+def join_group(consumer, topic):
+    """Poll until partitions are assigned: librdkafka 2.16 can hang in `close` if an assignment is still pending."""
+
+    def has_partitions():
+        consumer.poll(0)
+        return consumer.assignment()
+
+    consumer.subscribe([topic])
+    until(has_partitions, 30, "an assignment")
+
+
 def test_a_wait_that_times_out_describes_the_group(cluster):
     with closing(Consumer({**cluster.client_config(), "group.id": "billing", "client.id": "app"})) as consumer:
-        consumer.subscribe(["orders"])
+        join_group(consumer, "orders")
         cluster.wait_for_group("billing")
         with pytest.raises(Failure, match=re.escape("2 members after 0 s: it is Stable with 1 member (app).")):
             cluster.wait_for_group("billing", members=2, timeout=0)
@@ -276,7 +287,7 @@ def test_cluster_reset_leaves_only_what_the_manifest_defines(cluster, admin):
     producer.produce("orders", b"2", partition=0)
     producer.flush(30)
     with closing(Consumer({**cluster.client_config(), "group.id": "billing", "log_level": 0})) as consumer:
-        consumer.subscribe(["orders"])
+        join_group(consumer, "orders")
         cluster.wait_for_group("billing")
         cluster.fault("Fetch", error="TOPIC_AUTHORIZATION_FAILED")
         cluster.pause(0)
