@@ -101,7 +101,7 @@ def admin_of(cluster: Cluster) -> KafkaAdmin:
 
 
 def campaign(directory: Path, seed: int, seconds: float) -> int:
-    """Run the campaign. A run without anomalies is repeated if its reader hangs, which many moves make likelier."""
+    """Run the campaign. A run without anomalies is repeated if its reader hangs."""
     for attempt in range(1, ATTEMPTS + 1):
         report = _run_once(directory / f"attempt-{attempt}", seed, seconds)
         if report.anomalies:
