@@ -39,6 +39,7 @@ RELEASES = {
     "0.8": "757d3eaa",
     "0.9": "5373633b",
     "1.0.0": "08419877",
+    "1.0.1": "15de8bfc",
 }
 LAST_RELEASE = [*RELEASES][-1]
 BEFORE_CHANGES = (
