@@ -6,7 +6,7 @@ from functools import partial
 
 import pytest
 
-from kcli.client.consumer.fetcher import FIRST_FETCH_BYTES
+from kcli.client.consumer.fetch_sizer import FIRST_FETCH_BYTES
 from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.network import NEVER, Network
 from kcli.errors import Unreachable

@@ -5,6 +5,7 @@ import random
 import pytest
 
 from kcli.client.connection import Connection
+from kcli.client.consumer.fetch_sizer import FetchSizer
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.commands.console_consumer.read_range import ReadRange
@@ -26,6 +27,11 @@ def partitions_of(cluster):
     return [TopicPartition(*partition) for partition in cluster.logs]
 
 
+def prove_fast(network):
+    """Let an earlier fetcher of the network receive a large response at once."""
+    FetchSizer(network, FetchConfig()).on_response(150 * MB, network.now_ms(), network.now_ms())
+
+
 def requests_of(cluster, api):
     return [request for node in cluster.nodes for name, _, request in node.requests if name == api]
 
@@ -44,7 +50,7 @@ def test_more_than_three_leaders_share_a_limit(brokers, configs, max_bytes):
     with LogCluster({"t": brokers}, nodes=brokers) as cluster, reader(cluster, configs) as consumer:
         filled(cluster, batches=1)
         consumer.until_known()
-        consumer.network.fetch_bytes = 150 * MB  # a fast link
+        prove_fast(consumer.network)
         consumer.fetcher.assign(dict.fromkeys(partitions_of(cluster), 0))
         consumer.until(T0, 5)
         assert {request.max_bytes for request in requests_of(cluster, "Fetch")} == {max_bytes}
@@ -56,7 +62,7 @@ def test_readers_of_ranges_share_a_lower_limit(brokers, max_bytes):
         filled(cluster, batches=1)
         with RangeSource(Connection((cluster.nodes[0].address,), {}), committed=False) as source:
             ranges = source.resolve(source.partitions(["t"]), Bounds())
-            source.network.fetch_bytes = 150 * MB
+            prove_fast(source.network)
             assert len([*source.read(ranges)]) == brokers
         assert {request.max_bytes for request in requests_of(cluster, "Fetch")} == {max_bytes}
 
