@@ -1,13 +1,12 @@
-"""Sending the lines of standard input, and counting the records that were sent, not sent, or not confirmed.
+"""Sending the lines of standard input. `ledger` counts what becomes of them.
 
 The first signal stops the reading, like the end of the input: lines that were read are still sent. If that takes long,
 the reason is printed. A second signal abandons the remaining records.
 """
 
 import threading
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextlib import nullcontext
-from itertools import chain
 from typing import NamedTuple, cast
 
 from kcli.client.connection import Connection
@@ -19,8 +18,9 @@ from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.commands.console_producer import line_editor, standard_input
+from kcli.commands.console_producer.ledger import BatchLines, LineLedger, QueuedLines
 from kcli.commands.console_producer.line_editor import Editor
-from kcli.commands.console_producer.render import MAX_LINE_RANGES, LineRange, Outcome
+from kcli.commands.console_producer.render import Outcome
 from kcli.errors import FAILED, Failure
 from kcli.printing import print_message
 from kcli.records.plan import console as plan
@@ -64,19 +64,6 @@ class SendTask(NamedTuple):
     reports_repeats: bool
 
 
-class _SentLines:
-    """The line numbers of a chunk of records. The producer returns this object with each batch that it delivers."""
-
-    def __init__(self, numbers: Sequence[int]) -> None:
-        self.numbers = numbers
-        self.open_count = len(numbers)
-        self.delivered: list[Sequence[int]] = []  # indexes of `numbers`
-
-    def open_numbers(self) -> Iterator[int]:
-        delivered = set(chain.from_iterable(self.delivered))
-        return (number for index, number in enumerate(self.numbers) if index not in delivered)
-
-
 class LineSender:
     """Sends the lines of standard input. `failure_line` formats an error from a record's description and its reason."""
 
@@ -85,13 +72,9 @@ class LineSender:
         self._topic = task.topic
         self._failure_line = failure_line
         self._topic_identity = TopicIdentities() if task.has_schema_ids else None
-        self._read = self._sent = self._failed = self._invalid = self._line_number = 0
-        self._unconfirmed = 0  # the failed records that may be stored nevertheless
-        self._open_chunks: dict[int, _SentLines] = {}  # those with unacknowledged records, by their first line
-        self._next_line = 1  # the first line that the producer has not got
-        self._has_read_all = False
-        # Whether a commit, or the lack of a transaction, lets consumers see the records; None if that is unknown.
-        self._is_committed: bool | None = True
+        self._ledger = LineLedger()
+        self._invalid = 0
+        self._line_number = 0  # of the line that was parsed last
         self._is_stopping = False
         self._is_typed = task.single_value is None and standard_streams.is_terminal(line_editor.STDIN)  # noqa: TID251
         self._has_invalid_line = False  # whether an invalid line has ended the run
@@ -104,7 +87,8 @@ class LineSender:
         error = None
         exit_code = 0
         transactions = None
-        self._is_committed = configs.transactional_id is None
+        if configs.transactional_id is not None:
+            self._ledger.on_transaction(is_committed=False)
         try:
             with stop_on_signals(), Network(connection, notice=self._warn, check_metadata=self._check_topic) as network:
                 self._editor = Editor() if self._is_typed and line_editor.is_supported() else None
@@ -125,11 +109,11 @@ class LineSender:
                     network.wake()
 
                 with DeferredStop(stop):
-                    self._send_input(network, transactions)
+                    self._send_input(network, transactions, configs)
         except Stopped as stopped:
             # The signal may have interrupted the producer anywhere, so no pending record is certainly unsent.
-            self._give_up(unconfirmed=self._pending)
-            exit_code = FAILED if self._failed else stopped.exit_code
+            self._ledger.on_failed(self._ledger.pending, unconfirmed=self._ledger.pending)
+            exit_code = FAILED if self._ledger.failed else stopped.exit_code
         except Failure as failure:
             error = failure
         finally:
@@ -141,33 +125,14 @@ class LineSender:
         if self._editor_error:
             raise self._editor_error
         self._count_left_out()
-        repeated = transactions.producer.repeated_count if transactions and self._task.reports_repeats else 0
-        return self._outcome()._replace(repeated=repeated, has_acks=configs.acks != 0, error=error, exit_code=exit_code)
-
-    def _outcome(self) -> Outcome:
-        if self._is_committed is None:
-            return Outcome(unconfirmed=self._read)
-        if not self._is_committed:
-            return Outcome(not_sent=self._read)
-        has_input_file = self._task.single_value is None and not self._is_typed
-        return Outcome(
-            self._sent,
-            not_sent=self._failed - self._unconfirmed,
-            unconfirmed=self._unconfirmed,
-            open_lines=self._open_lines() if has_input_file else (),
+        outcome = self._ledger.outcome(can_repeat_input=self._task.single_value is None and not self._is_typed)
+        return outcome._replace(
+            repeated=transactions.producer.repeated_count if transactions and self._task.reports_repeats else 0,
             has_text_lines=self._task.splitter.splits_at_line_feeds,
+            has_acks=configs.acks != 0,
+            error=error,
+            exit_code=exit_code,
         )
-
-    def _open_lines(self) -> list[LineRange]:
-        """Return the lines without an acknowledgment. The list ends early if it is too long to be shown."""
-        ranges: list[LineRange] = []
-        numbers = chain.from_iterable(chunk.open_numbers() for chunk in self._open_chunks.values())
-        for number in chain(numbers, [self._next_line]):
-            ranges.append((ranges.pop()[0] if ranges and ranges[-1][1] == number - 1 else number, number))
-            if len(ranges) > MAX_LINE_RANGES + 1:
-                return ranges
-        first, _ = ranges.pop()
-        return ranges if self._has_read_all and first == self._next_line else [*ranges, (first, None)]
 
     def _check_topic(self, metadata: MetadataResponse) -> None:
         try:
@@ -193,37 +158,38 @@ class LineSender:
         self._count_left_out()
         return Outcome(count)
 
-    def _send_input(self, network: Network, transactions: PeriodicTransactions) -> None:
+    def _send_input(self, network: Network, transactions: PeriodicTransactions, configs: ProducerConfig) -> None:
         producer = transactions.producer
         transactions.before_send(network.now_ms())
         try:
             for lines in self._input_lines(network, producer):
-                if lines and not self._read and isinstance(self._task.parser, plan.RecordParser):
+                if lines and not self._ledger.record_count and isinstance(self._task.parser, plan.RecordParser):
                     self._check_for_printed_records(lines[0])
                 # The line editor has the terminal to itself.
                 with nullcontext() if self._editor else Wait(ACKNOWLEDGEMENTS):
                     self._send(producer, lines)
-                if self._task.sync and self._failed:
+                if self._task.sync and self._ledger.failed:
                     break
             else:
-                self._has_read_all = not self._is_stopping
+                if not self._is_stopping:
+                    self._ledger.on_end_of_input()
             self._close_editor()
             if self._is_stopping and (end := transactions.abort()):
                 print_message(end.notice)
-                self._read = self._sent + self._failed
+                self._ledger.on_left_out(self._ledger.pending)
             else:
                 with Wait(ACKNOWLEDGEMENTS):
-                    if not self._is_committed:
+                    if configs.transactional_id is not None:
                         producer.flush()
-                        self._is_committed = False if self._failed else None
+                        self._ledger.on_transaction(is_committed=False if self._ledger.failed else None)
                     transactions.finish()
-                self._is_committed = True
+                self._ledger.on_transaction(is_committed=True)
         except Failure:
             self._close_editor()
             if end := transactions.abort():
                 print_message(end.notice)
                 if end.is_committed is not None:
-                    self._is_committed = end.is_committed
+                    self._ledger.on_transaction(is_committed=end.is_committed)
             else:
                 self._flush_after_failure(producer)
             raise
@@ -233,11 +199,11 @@ class LineSender:
         try:
             producer.flush()
         except Failure:
-            self._give_up(producer.unconfirmed_count)
+            self._ledger.on_failed(self._ledger.pending, producer.unconfirmed_count)
             raise
         if self._has_invalid_line:  # the lines after it only happen to be read
-            self._read = self._sent + self._failed + 1
-        self._give_up()
+            self._ledger.on_left_out(self._ledger.pending - 1)
+        self._ledger.on_failed(self._ledger.pending)
 
     def _input_lines(self, network: Network, producer: Producer) -> Iterable[list[bytes]]:
         if self._task.single_value is not None:
@@ -286,28 +252,18 @@ class LineSender:
         else:
             print_message(text)
 
-    def _give_up(self, unconfirmed: int = 0) -> None:
-        """Count all pending records as failed. `unconfirmed` of them may be stored."""
-        self._unconfirmed += unconfirmed
-        self._failed += self._pending
-
     def _count_left_out(self) -> None:
         if self._invalid > MAX_REPORTED:
             self._warn(f"{self._invalid} lines were skipped.")
 
-    @property
-    def _pending(self) -> int:
-        """The number of records that were read, but have neither been acknowledged nor failed."""
-        return self._read - self._sent - self._failed
-
     def _explain_waiting(self) -> None:
         """Print how many records are still pending after a signal. Called in a timer thread."""
-        if count := self._pending:
+        if count := self._ledger.pending:
             records = "1 record is" if count == 1 else f"{count} records are"
             print_message(f"{records} still pending: waiting for a broker. Press Ctrl-C to give up.")
 
     def _send(self, producer: Producer, lines: list[bytes]) -> None:
-        self._read += len(self._task.key_partitions or lines)
+        self._ledger.on_read(len(self._task.key_partitions or lines))
         if self._task.key_partitions and (record := self._parse(lines[0])):
             copies = [record._replace(partition=partition) for partition in self._task.key_partitions]
             producer.send_chunk(self._topic, plan.to_chunk(copies))
@@ -315,11 +271,11 @@ class LineSender:
             for line in lines:
                 self._send_parsed(producer, [line])
                 producer.flush()
-                if self._failed:  # the first failure ends the run
+                if self._ledger.failed:  # the first failure ends the run
                     return
         elif lines and (chunk := self._task.parser.parse_together(lines)) and self._has_partitions(producer, chunk):
             self._line_number += len(lines)
-            self._send_chunk(producer, chunk, range(self._next_line, self._line_number + 1))
+            self._send_chunk(producer, chunk, range(self._ledger.next_line, self._line_number + 1))
         else:
             for first in range(0, len(lines), MAX_PARSED):
                 self._send_parsed(producer, lines[first : first + MAX_PARSED])
@@ -333,7 +289,7 @@ class LineSender:
                 self._line_number += 1
                 record = self._parse(line)
                 if record is None or not self._has_partition(producer, record.partition):
-                    self._read -= 1
+                    self._ledger.on_left_out(1)
                     continue
                 for warning in record.warnings:
                     self._warn(warning)
@@ -348,9 +304,9 @@ class LineSender:
 
     def _send_chunk(self, producer: Producer, chunk: RecordChunk, numbers: Sequence[int]) -> None:
         """Send the records of the lines that were parsed last. `numbers` has the line of each record."""
-        self._next_line = self._line_number + 1
+        lines = QueuedLines(numbers)
+        self._ledger.on_queued(lines, next_line=self._line_number + 1)
         if numbers:
-            self._open_chunks[numbers[0]] = lines = _SentLines(numbers)
             producer.send_chunk(self._topic, chunk, mark=lines)
 
     def _has_partitions(self, producer: Producer, chunk: RecordChunk) -> bool:
@@ -389,25 +345,18 @@ class LineSender:
             raise failure
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
-        self._sent += batch.count
-        for mark, indexes in batch.marks:
-            lines = cast("_SentLines", mark)
-            lines.delivered.append(indexes)
-            lines.open_count -= len(indexes)
-            if not lines.open_count:
-                del self._open_chunks[lines.numbers[0]]
+        self._ledger.on_delivered(batch.count, cast("BatchLines", batch.marks))
         if self._task.prints_offsets:
             # With acks=0, or for a batch that was sent twice, the broker reports no offset.
             offsets = ["unknown"] * batch.count if batch.offset < 0 else range(batch.offset, batch.offset + batch.count)
             self._warn("\n".join(f"Sent to {topic}-{partition}, offset {offset}." for offset in offsets))
 
     def _on_failed(self, failed: FailedRecords) -> None:
-        if failed.may_be_in_log:
-            self._unconfirmed += len(failed.records)
-        for key, value, reason in failed.records:
-            self._failed += 1
-            if self._failed <= MAX_REPORTED:
-                self._warn(self._failure_line(failed, f"key: {_size(key)}, value: {_size(value)}", reason))
+        reported = failed.records[: max(MAX_REPORTED - self._ledger.failed, 0)]
+        count = len(failed.records)
+        self._ledger.on_failed(count, unconfirmed=count if failed.may_be_in_log else 0)
+        for key, value, reason in reported:
+            self._warn(self._failure_line(failed, f"key: {_size(key)}, value: {_size(value)}", reason))
 
 
 def _size(field: bytes | None) -> str:
