@@ -10,6 +10,7 @@ from operator import itemgetter
 from typing import Final, NamedTuple
 
 from kcli.client.consumer.fetch_request import FetchedPartition
+from kcli.client.consumer.partition_index import PartitionState
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli_protocol.records import fast_reader
@@ -214,3 +215,19 @@ class ChunkSplitter:
             if self._rules.corrupt is None:
                 raise
             self._rules.corrupt.append((batch, error))
+
+
+class ChunkCollector:
+    """Collects the chunks that one poll of a fetcher returns."""
+
+    def __init__(self, rules: BatchRules) -> None:
+        self._rules = rules
+        self.chunks: list[FetchedChunk] = []
+
+    def read(self, fetched: FetchedPartition, state: PartitionState) -> tuple[int, int | None]:
+        splitter = ChunkSplitter(fetched, state.position, self._rules)
+        self.chunks += splitter.split()
+        return splitter.position, splitter.epoch
+
+    def end_response(self) -> bool:
+        return bool(self.chunks)

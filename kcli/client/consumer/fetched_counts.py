@@ -11,7 +11,10 @@ from typing import NamedTuple
 from kcli.client.consumer.batch_data_size import known_data_size, remember_data_size
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.fetched_chunks import BatchRules, ChunkSplitter, FetchedChunk
+from kcli.client.consumer.partition_index import PartitionState
+from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, record_bounds
+from kcli.client.pipeline.meter import Meter
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
 from kcli_protocol.records import fast_reader
@@ -29,6 +32,50 @@ class FetchedCount(NamedTuple):
     bytes: int
     batches: int
     encoded_bytes: int
+
+
+class RecordCounter:
+    """Counts the records of one poll of a fetcher, and keeps the metrics of Kafka's consumer in `meter`."""
+
+    def __init__(self, config: FetchConfig, enough: int, receive: Receive | None, meter: Meter | None) -> None:
+        self._config = config
+        self._missing_records = enough
+        self._receive = receive
+        self._meter = meter
+        self._counts: list[FetchedCount] = []
+        self._bytes_by_topic: dict[str, int] = {}  # of the current response
+        if meter:
+            meter.repeated("poll")
+
+    @property
+    def total(self) -> FetchedCount:
+        return _total(self._counts)
+
+    def read(self, fetched: FetchedPartition, state: PartitionState) -> tuple[int, None]:
+        count, position = count_partition(
+            fetched,
+            state.position,
+            self._missing_records,
+            committed=self._config.committed,
+            check=self._config.check_crcs,
+            receive=self._receive,
+        )
+        self._counts.append(count)
+        self._missing_records -= count.records
+        if self._meter:
+            topic = fetched.topic
+            size = count.encoded_bytes
+            self._bytes_by_topic[topic] = self._bytes_by_topic.get(topic, 0) + size
+            lag = fetched.high_watermark - position
+            lead = position - fetched.log_start
+            self._meter.consumed(topic, fetched.partition, count.records, size, lag, lead, state.preferred_replica)
+        return position, None
+
+    def end_response(self) -> bool:
+        if self._meter:
+            self._meter.fetched(self._bytes_by_topic)
+            self._bytes_by_topic = {}
+        return any(count.batches for count in self._counts)
 
 
 def record_bytes(records: Iterable[FastRecord]) -> int:
