@@ -6,6 +6,7 @@ from uuid import UUID
 import pytest
 
 from kcli.client.consumer.truncation import EpochEnd, LogPosition, LogTruncated, is_truncated
+from kcli.client.model import TopicPartition
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.open_ranges import opened
 from tests.support.fake_brokers.partition_log import PartitionLog
@@ -45,6 +46,34 @@ def test_log_truncation_fails_with_auto_offset_reset_none() -> None:
         cluster.elect_unclean(T0, 20, [batch(NEW)])
         with pytest.raises(LogTruncated, match="t-0 has lost its records from offset 20 on"):
             consumer.until(T0, 60)
+
+
+@pytest.mark.parametrize("seed", seeds(8, thorough=100))
+def test_every_surviving_record_is_returned_if_logs_are_truncated_while_responses_are_buffered(seed: int) -> None:
+    rng = random.Random(seed)
+    with LogCluster({"t": 4}, nodes=4) as cluster, reader(cluster) as consumer:
+        filled(cluster)
+        consumer.until_known()
+        fetcher, network = consumer.fetcher, consumer.network
+        returned = {TopicPartition(*partition): set() for partition in cluster.logs}
+        fetcher.assign(dict.fromkeys(returned, 0))
+
+        def poll_slowly() -> None:
+            """A poll returns one response. The others arrive while the caller is busy, as a member of a group is."""
+            for fetched in fetcher.poll(0)[0]:
+                returned[fetched.topic_partition].update(fetched.values())
+            network.wait_for_responses(10_000)
+
+        poll_slowly()
+        for partition in rng.sample([*returned], 3):
+            cluster.elect_unclean(partition, rng.randrange(15, 50, 5), [batch(NEW)])
+        network.keep_metadata_of(None)
+        network.poll(0)
+        network.wait_for_responses(10_000)
+        while any(fetcher.position(partition) < log.end for partition, log in cluster.logs.items()):
+            poll_slowly()
+        for partition, log in cluster.logs.items():
+            assert returned[partition] >= {*log.values()}
 
 
 def read_two_epochs(cluster: LogCluster, consumer) -> None:
