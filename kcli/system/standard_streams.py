@@ -10,6 +10,7 @@ On Windows, select accepts only sockets, so threads do the waiting.
 import os
 import select
 import selectors
+import stat
 import sys
 from collections.abc import Callable
 from contextlib import suppress
@@ -30,7 +31,7 @@ class SelectableInput(NamedTuple):
 
 def selector_for_input(selector: selectors.BaseSelector) -> selectors.BaseSelector:
     """Return a selector that can also watch standard input. It takes the place and the registrations of `selector`."""
-    if sys.platform == "darwin":
+    if sys.platform == "darwin" and not isinstance(selector, selectors.SelectSelector):
         replacement = selectors.SelectSelector()
         with selector:
             for key in selector.get_map().values():
@@ -65,7 +66,7 @@ if sys.platform == "win32":
         poll = OutputPoll(file)
         return threaded_streams.ThreadedOutput(file, windows_streams.write_in_this_thread, lambda: poll.is_closed)
 
-    def selectable_input(file: int, chunk_bytes: int) -> SelectableInput:
+    def selectable_input(file: int, chunk_bytes: int, *, reads_ahead: bool = True) -> SelectableInput:
         # A library that is loaded later may examine standard input, and would wait for the thread's read of a pipe.
         source = os.dup(file)
         is_console = is_terminal(file)
@@ -75,7 +76,8 @@ if sys.platform == "win32":
         requests = threading.Semaphore(0)
 
         def read_source() -> bytes:
-            if is_console:  # it edits a line where the cursor is when the read starts, so the prompt must come first
+            # A console edits a line where the cursor is when the read starts, so the prompt must come first.
+            if is_console or not reads_ahead:
                 requests.acquire()
             return read(source, chunk_bytes)
 
@@ -112,9 +114,19 @@ else:
         """Return an output that writes in a thread; None if `OutputPoll` can tell when a write would block."""
         return None
 
-    def selectable_input(file: int, chunk_bytes: int) -> SelectableInput:
-        """Take over an input, so that a selector can watch it."""
+    def selectable_input(file: int, chunk_bytes: int, *, reads_ahead: bool = True) -> SelectableInput:
+        """Take over an input, so that a selector can watch it.
+
+        reads_ahead  whether Windows may read chunks before they are requested
+        """
         return SelectableInput(file, lambda: None, lambda: read(file, chunk_bytes))
+
+
+def is_regular_file(file: int) -> bool:
+    try:
+        return stat.S_ISREG(os.fstat(file).st_mode)
+    except OSError:  # it is closed
+        return False
 
 
 def reopen_terminal(file: int) -> int | None:

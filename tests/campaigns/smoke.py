@@ -74,6 +74,7 @@ PARTS = {
     "kafka-releases": Part(f"python -m tests.campaigns.kafka_releases {kafka.VERSION} --only throttle", need_kafka),
     "degraded-kafka": Part(f"python -m tests.campaigns.degraded_cluster.releases {kafka.VERSION}", need_kafka),
     "bench": Part("python -m benchmarks --smoke"),
+    "paced-producer": Part("python -m benchmarks.paced_producer --smoke"),
     "calibration": Part("python -m benchmarks.calibration --smoke", need_kafka),
     "browser": Part("python -m pytest -rfEs --timeout 600 tests/browser/test_records.py", find_chromium),
     "hosts": Part("python -m pytest -rfEs tests/hosts -k second_hosts_up_changes_nothing", hosts.need_privileges),

@@ -85,6 +85,14 @@ def test_a_benchmark_with_several_processes_reports_its_result_after_ctrl_c(kcli
         assert ("load" in json.load(file)["machine"]) == (not IS_WINDOWS)
 
 
+def test_a_paced_producer_stops_at_once_and_counts_the_lines_that_it_has_read(kcli, topic):
+    with kcli.start(f"produce {topic} --rate 0.001", stdin=PIPE, **OWN_CONSOLE) as producer:
+        producer.stdin.write(b"one\ntwo\nthree\n")
+        kcli(f"consume {topic} --from-beginning --max-messages 1")
+        assert interrupt(producer) == INTERRUPTED
+        assert b"2 lines had been read from standard input, and were not sent." in producer.stderr.read()
+
+
 def test_a_copy_locks_out_a_second_one_and_resumes_after_a_kill(kcli, topic):
     kcli(f"topics create {topic}-copy --partitions 1 --replication-factor 1")
     kcli(f"produce {topic}", stdin=b"one\ntwo\n")

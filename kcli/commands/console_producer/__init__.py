@@ -18,7 +18,14 @@ from kcli.command_line.conventions import Hint
 from kcli.command_line.options import INT, LONG, GivenOptions
 from kcli.command_line.suggestions import hint_text
 from kcli.commands.console_producer import produce
-from kcli.commands.console_producer.request import KAFKA_RETRIES, LINE_READERS, RETRIES, ProducerRequest, TuningOptions
+from kcli.commands.console_producer.request import (
+    KAFKA_RETRIES,
+    LINE_READERS,
+    RETRIES,
+    ProducerRequest,
+    TuningOptions,
+    records_per_second,
+)
 from kcli.commands.console_producer.spellings import SPELLINGS
 from kcli.errors import UsageError
 from kcli.presentation import Presentation
@@ -32,6 +39,7 @@ EXAMPLES = """
     echo hello | kcli produce orders -k a -H env=prod -p 1
     kcli produce users -k d7 --null                            # a tombstone
     kcli produce orders -K: < orders.txt                       # KEY:VALUE
+    kcli produce orders --rate 500 < orders.txt                # per second
     kcli produce blobs --file photo.jpg
     seq 1 1000 | kcli produce numbers --compression-codec zstd
     kcli produce orders --schema orders-value < orders.jsonl   # with a schema
@@ -115,6 +123,12 @@ def _explain_values(words: Sequence[str]) -> str:
     metavar="TEXT",
     help=r"End each record at this string (-D) instead of a line end; \n, \r, \t and \xNN are escapes.",
 )
+@click.option(
+    "--rate",
+    type=records_per_second,
+    metavar="RATE",
+    help="Send this many records per second, such as 500, 10k or 0.5. Default: no limit.",
+)
 @click.option("--sync", is_flag=True, help="Wait for each record to be acknowledged before sending the next.")
 @click.option(
     "--compression-codec",
@@ -128,7 +142,10 @@ def _explain_values(words: Sequence[str]) -> str:
 )
 @click.option("--batch-size", type=INT, metavar="BYTES", help="The maximum size of a batch. Default: 16384.")
 @click.option(
-    "--timeout", type=LONG, metavar="MS", help="How long a batch waits for more records (linger.ms). Default: 1000."
+    "--timeout",
+    type=LONG,
+    metavar="MS",
+    help="How long a batch waits for more records (linger.ms). Default: 1000, or 0 with --rate.",
 )
 @click.option(
     "--message-send-max-retries",

@@ -9,8 +9,9 @@ from kcli.commands.console_producer.render import MAX_LINE_RANGES, LineRange, Ou
 class QueuedLines:
     """The line numbers of a chunk of records. The producer returns this object with each batch that it delivers."""
 
-    def __init__(self, numbers: Sequence[int]) -> None:
+    def __init__(self, numbers: Sequence[int], queued_ms: float) -> None:
         self.numbers = numbers
+        self.queued_ms = queued_ms
         self.open_count = len(numbers)
         self.delivered: list[Sequence[int]] = []  # indexes of `numbers`
 

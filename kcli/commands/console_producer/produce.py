@@ -30,6 +30,11 @@ def run(request: ProducerRequest, presentation: Presentation) -> Report:
     """Send standard input or a single value. Raises Failure."""
     _check_line_reader(request.line_reader)
     connection, config = _connect(request)
+    if request.tuning.rate is not None and config.transactional_id is not None:
+        raise ConfigurationError(
+            "--rate cannot be used with a transactional.id, because all records would be committed at once",
+            "Leave out --rate, or remove transactional.id from the producer configs.",
+        )
     value = _single_value(request, config)
     # This comes before the plan, which may register a schema.
     if not request.dry_run:
@@ -93,6 +98,7 @@ def _plan(request: ProducerRequest, connection: Connection, value: bytes | None,
         reports_json=reports_json,
         has_schema_ids=has_schema_ids,
         reports_repeats=request.tuning.adapts_to_link,
+        rate=request.tuning.rate,
     )
 
 

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from kcli.client.pipeline.client_configs import PRODUCER_TIMEOUTS, ProducerConfig
+from kcli.errors import UsageError
 from kcli.records.consoles.format_options import FormatOptions
 
 CLIENT_ID = "console-producer"
@@ -11,6 +12,8 @@ LINE_READERS = ("org.apache.kafka.tools.LineMessageReader", "LineMessageReader")
 KAFKA_RETRIES = 3
 # After a broker's crash, requests may fail until the controller fences it, which takes 9 s. These retries outlast that.
 RETRIES = 25
+MIN_RATE = 1e-9  # beyond these limits, the times of a pace lose their precision
+MAX_RATE = 1e9
 
 
 class TuningOptions(NamedTuple):
@@ -30,6 +33,7 @@ class TuningOptions(NamedTuple):
     compression_codec: str | None
     retries_longer: bool = False
     adapts_to_link: bool = False
+    rate: float | None = None
 
 
 class ProducerRequest(NamedTuple):
@@ -65,6 +69,20 @@ class ProducerRequest(NamedTuple):
     tuning: TuningOptions
 
 
+def records_per_second(text: str) -> float:
+    """Parse the value of --rate. Raises UsageError."""
+    from kcli.text.quantities import plain_record_rate  # most runs have no rate
+
+    advice = "Write it as 500, 10k or 0.5. For no limit, leave out --rate."
+    try:
+        rate = float(plain_record_rate(text))
+    except (ValueError, OverflowError) as error:
+        raise UsageError(f"--rate takes a number of records per second, not '{text}'", advice) from error
+    if rate <= 0:
+        raise UsageError(f"--rate must be greater than 0, not {text}", advice)
+    return min(max(rate, MIN_RATE), MAX_RATE)
+
+
 def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[str, str]:
     """Return the producer configs with Kafka's precedence: an option, then the file or a property, then the default."""
     merged = {"client.id": CLIENT_ID} | dict(configs)
@@ -72,7 +90,8 @@ def producer_configs(configs: Mapping[str, str], tuning: TuningOptions) -> dict[
         ("batch.size", tuning.batch_size, 16384),
         ("retries", tuning.message_send_max_retries, KAFKA_RETRIES),
         ("retry.backoff.ms", tuning.retry_backoff_ms, 100),
-        ("linger.ms", tuning.timeout, 1000),
+        # Lingering would turn an even pace into bursts.
+        ("linger.ms", tuning.timeout, 1000 if tuning.rate is None else 0),
         ("acks", tuning.request_required_acks, "-1"),
         ("request.timeout.ms", tuning.request_timeout_ms, 30000 if adapts_to_link(configs, tuning) else 1500),
         ("metadata.max.age.ms", tuning.metadata_expiry_ms, 300000),

@@ -1,12 +1,13 @@
 """Sending the lines of standard input. `ledger` counts what becomes of them.
 
 The first signal stops the reading, like the end of the input: lines that were read are still sent. If that takes long,
-the reason is printed. A second signal abandons the remaining records.
+the reason is printed. A second signal abandons the remaining records. With a rate, the first signal also leaves out
+the lines that are not due yet.
 """
 
 import threading
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from typing import NamedTuple, cast
 
 from kcli.client.connection import Connection
@@ -20,6 +21,8 @@ from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli.commands.console_producer import line_editor, standard_input
 from kcli.commands.console_producer.ledger import BatchLines, LineLedger, QueuedLines
 from kcli.commands.console_producer.line_editor import Editor
+from kcli.commands.console_producer.pace import Pace
+from kcli.commands.console_producer.paced_input import PacedInput
 from kcli.commands.console_producer.render import Outcome
 from kcli.errors import FAILED, Failure
 from kcli.printing import print_message
@@ -48,6 +51,7 @@ class SendTask(NamedTuple):
     reports_json    whether --output json was given, which is the format of the report
     has_schema_ids  whether records get schema ids, which may be invalid if the topic is recreated
     reports_repeats whether the outcome counts the records that may be stored twice
+    rate            the records per second; None for as many as possible
     """
 
     topic: str
@@ -62,10 +66,13 @@ class SendTask(NamedTuple):
     reports_json: bool
     has_schema_ids: bool
     reports_repeats: bool
+    rate: float | None = None
 
 
 class LineSender:
     """Sends the lines of standard input. `failure_line` formats an error from a record's description and its reason."""
+
+    _network: Network  # of the run; a dry run has none
 
     def __init__(self, task: SendTask, failure_line: Callable[[FailedRecords, str, str], str]) -> None:
         self._task = task
@@ -73,6 +80,8 @@ class LineSender:
         self._failure_line = failure_line
         self._topic_identity = TopicIdentities() if task.has_schema_ids else None
         self._ledger = LineLedger()
+        self._pace: Pace | None = None
+        self._paced_input: PacedInput | None = None
         self._invalid = 0
         self._line_number = 0  # of the line that was parsed last
         self._is_stopping = False
@@ -87,10 +96,12 @@ class LineSender:
         error = None
         exit_code = 0
         transactions = None
+        is_from_file = standard_streams.is_regular_file(line_editor.STDIN)
         if configs.transactional_id is not None:
             self._ledger.on_transaction(is_committed=False)
         try:
             with stop_on_signals(), Network(connection, notice=self._warn, check_metadata=self._check_topic) as network:
+                self._network = network
                 self._editor = Editor() if self._is_typed and line_editor.is_supported() else None
                 network.start()
                 transactions = PeriodicTransactions(
@@ -109,7 +120,7 @@ class LineSender:
                     network.wake()
 
                 with DeferredStop(stop):
-                    self._send_input(network, transactions, configs)
+                    self._send_input(transactions, configs)
         except Stopped as stopped:
             # The signal may have interrupted the producer anywhere, so no pending record is certainly unsent.
             self._ledger.on_failed(self._ledger.pending, unconfirmed=self._ledger.pending)
@@ -132,6 +143,7 @@ class LineSender:
             has_acks=configs.acks != 0,
             error=error,
             exit_code=exit_code,
+            dropped_lines=self._paced_input.held_count if self._paced_input and not is_from_file else 0,
         )
 
     def _check_topic(self, metadata: MetadataResponse) -> None:
@@ -158,15 +170,14 @@ class LineSender:
         self._count_left_out()
         return Outcome(count)
 
-    def _send_input(self, network: Network, transactions: PeriodicTransactions, configs: ProducerConfig) -> None:
+    def _send_input(self, transactions: PeriodicTransactions, configs: ProducerConfig) -> None:
         producer = transactions.producer
-        transactions.before_send(network.now_ms())
+        transactions.before_send(self._network.now_ms())
         try:
-            for lines in self._input_lines(network, producer):
+            for lines in self._input_lines(producer, configs):
                 if lines and not self._ledger.record_count and isinstance(self._task.parser, plan.RecordParser):
                     self._check_for_printed_records(lines[0])
-                # The line editor has the terminal to itself.
-                with nullcontext() if self._editor else Wait(ACKNOWLEDGEMENTS):
+                with self._show_wait():
                     self._send(producer, lines)
                 if self._task.sync and self._ledger.failed:
                     break
@@ -205,17 +216,36 @@ class LineSender:
             self._ledger.on_left_out(self._ledger.pending - 1)
         self._ledger.on_failed(self._ledger.pending)
 
-    def _input_lines(self, network: Network, producer: Producer) -> Iterable[list[bytes]]:
+    def _input_lines(self, producer: Producer, configs: ProducerConfig) -> Iterable[list[bytes]]:
         if self._task.single_value is not None:
             return [[self._task.single_value]]
-        return standard_input.lines(
-            network,
+        chunks = standard_input.lines(
+            self._network,
             producer,
             splitter=self._task.splitter,
             stopped=lambda: self._is_stopping,
             notice=self._warn,
             editor=self._editor,
+            is_paced=self._task.rate is not None,
         )
+        if self._task.rate is None:
+            return chunks
+        self._pace = Pace(self._task.rate, configs.linger_ms)
+        self._paced_input = PacedInput(
+            self._pace,
+            producer,
+            self._ledger,
+            now_ms=self._network.now_ms,
+            max_block_ms=configs.max_block_ms,
+            sync=self._task.sync,
+            stopped=lambda: self._is_stopping,
+            show_wait=self._show_wait,
+        )
+        return self._paced_input.lines(chunks)
+
+    def _show_wait(self) -> AbstractContextManager[object]:
+        """Show a long wait for the brokers on the terminal, unless the line editor has it."""
+        return nullcontext() if self._editor else Wait(ACKNOWLEDGEMENTS)
 
     def _check_for_printed_records(self, first_line: bytes) -> None:
         """Warn if the input is the consumer's JSON output, which would be sent as values.
@@ -304,7 +334,7 @@ class LineSender:
 
     def _send_chunk(self, producer: Producer, chunk: RecordChunk, numbers: Sequence[int]) -> None:
         """Send the records of the lines that were parsed last. `numbers` has the line of each record."""
-        lines = QueuedLines(numbers)
+        lines = QueuedLines(numbers, self._network.now_ms())
         self._ledger.on_queued(lines, next_line=self._line_number + 1)
         if numbers:
             producer.send_chunk(self._topic, chunk, mark=lines)
@@ -345,7 +375,11 @@ class LineSender:
             raise failure
 
     def _on_delivered(self, topic: str, partition: int, batch: Batch) -> None:
-        self._ledger.on_delivered(batch.count, cast("BatchLines", batch.marks))
+        batch_lines = cast("BatchLines", batch.marks)
+        self._ledger.on_delivered(batch.count, batch_lines)
+        if self._pace:
+            for lines, _ in batch_lines:
+                self._pace.on_acknowledged(lines.queued_ms, self._network.now_ms())
         if self._task.prints_offsets:
             # With acks=0, or for a batch that was sent twice, the broker reports no offset.
             offsets = ["unknown"] * batch.count if batch.offset < 0 else range(batch.offset, batch.offset + batch.count)

@@ -30,6 +30,7 @@ SPELLINGS = Spellings(
                 "produce TOPIC",
             ),
         ),
+        **dict.fromkeys(("-r", "--throughput", "--limit-rate"), "To limit the records per second: --rate N"),
         "--timestamp": 'Set the timestamp with --input json: {"timestamp": 1769860800000, "value": "a"}',
     },
 )

@@ -11,6 +11,7 @@ from kcli.system import standard_streams
 from kcli.system.standard_streams import TERMINAL_LINE_BYTES
 
 CHUNK_BYTES = 1 << 20
+PACED_CHUNK_BYTES = 1 << 14  # a stop drops the lines that were read from a pipe, but are not due yet
 
 
 def lines(
@@ -20,11 +21,18 @@ def lines(
     stopped: Callable[[], bool],
     notice: Callable[[str], None],
     editor: Editor | None,
+    *,
+    is_paced: bool = False,
 ) -> Iterator[list[bytes]]:
-    """Yield lines up to the end of the input, or until `stopped`. Raises Failure."""
+    """Yield lines up to the end of the input, or until `stopped`. Raises Failure.
+
+    is_paced  whether the caller holds lines back, and polls the producer meanwhile
+    """
     is_typed = editor is None and standard_streams.is_terminal(STDIN)  # noqa: TID251
     shows_prompt = is_typed and standard_streams.is_terminal(STDOUT)  # noqa: TID251
-    file, request_chunk, read_chunk = standard_streams.selectable_input(editor.file if editor else STDIN, CHUNK_BYTES)
+    file, request_chunk, read_chunk = standard_streams.selectable_input(
+        editor.file if editor else STDIN, PACED_CHUNK_BYTES if is_paced else CHUNK_BYTES, reads_ahead=not is_paced
+    )
     can_poll = network.watch(file)
     if editor:
         editor.open()
@@ -37,6 +45,8 @@ def lines(
         if stopped():
             break
         data = _read(read_chunk)
+        if is_paced:
+            network.unwatch(file)  # further input would end each of the caller's waits at once
         if not data:
             yield splitter.end()
             break
@@ -45,6 +55,8 @@ def lines(
             limit = f"A line has {TERMINAL_LINE_BYTES} bytes: the terminal truncates longer lines."
             notice(f"{limit} Send them from a file or a pipe.")
         yield complete
+        if is_paced and can_poll:
+            network.watch(file)
         if splitter.notice:
             notice(splitter.notice)
             splitter.notice = None

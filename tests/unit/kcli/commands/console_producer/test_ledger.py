@@ -9,7 +9,7 @@ from kcli.commands.console_producer.render import Outcome
 def five_lines(*, delivered):
     """Return a ledger after five lines, of which the third was skipped."""
     ledger = LineLedger()
-    lines = QueuedLines([1, 2, 4, 5])
+    lines = QueuedLines([1, 2, 4, 5], queued_ms=0)
     ledger.on_read(5)
     ledger.on_left_out(1)
     ledger.on_queued(lines, next_line=6)

@@ -42,6 +42,11 @@ def test_the_defaults_are_those_in_the_help():
     ("options", "message"),
     [
         ("--ignore-partitions", "--ignore-partitions requires --input json"),
+        ("--rate 0", "--rate must be greater than 0, not 0"),
+        ("--rate -1", "--rate must be greater than 0, not -1"),
+        ("--rate 5MB/s", "--rate takes a number of records per second, not '5MB/s'"),
+        ("--rate nan", "--rate takes a number of records per second, not 'nan'"),
+        ("--throughput 5", "To limit the records per second: --rate N"),
         ("--delimiter ''", "--delimiter may not be empty"),
         (r"--delimiter '\0'", r"--delimiter has no escape \0"),
         ("id.schema", "For one record per line: cat id.schema | kcli produce t"),
@@ -88,3 +93,15 @@ def test_a_line_is_encoded_without_a_registry(options, line, key, value):
 
 def test_an_empty_line_is_no_record_of_a_schema():
     assert line_parser("--value-schema id.avsc").parse(b" ", 1) is None
+
+
+@pytest.mark.parametrize(("text", "rate"), [("500", 500), ("10k", 10_000), ("1.5M", 1.5e6), ("20/s", 20), ("0.5", 0.5)])
+def test_a_rate_is_spelled_like_other_counts(text, rate):
+    assert parse_request(f"produce t --rate {text}").tuning.rate == rate
+
+
+@pytest.mark.parametrize(
+    ("options", "configs", "linger_ms"), [("", {}, "0"), ("--timeout 70", {}, "70"), ("", {"linger.ms": "80"}, "80")]
+)
+def test_a_rate_lowers_only_the_default_linger(options, configs, linger_ms):
+    assert producer_configs(configs, parse_request(f"produce t --rate 5 {options}").tuning)["linger.ms"] == linger_ms
