@@ -6,7 +6,12 @@ next event method, unless `request_epoch` has changed since: then it is obsolete
 Rebalances are eager: the member commits what it has read while it still has the partitions, gives all of them up, and
 joins the group again. So no other member reads committed records again, and none are missed. The application stops
 reading partitions as soon as they are `losing`.
-Source: KIP-62 (heartbeats, rebalance timeout), KIP-345 (group.instance.id), KIP-394 (a member id before joining).
+
+Topics and partitions can change in any phase, so the member compares the newest metadata with what its assignment was
+made for. A static member that returns inherits an assignment without a rebalance, and does not know what that was made
+for. It starts a rebalance if it inherits other topics, or if some partitions are assigned to nobody.
+Source: KIP-62 (heartbeats, rebalance timeout), KIP-345 (group.instance.id), KIP-394 (a member id before joining),
+KIP-447 (pending offsets), KIP-814 (a static leader).
 """
 
 from collections.abc import Mapping, Sequence
@@ -15,6 +20,7 @@ from enum import Enum, auto
 from kcli.client.consumer.group.assignor import GroupMember, assign_partitions
 from kcli.client.consumer.group.effects import (
     CommitOffsets,
+    DescribeGroup,
     Effect,
     ExplainDelay,
     Fail,
@@ -68,6 +74,10 @@ class ClassicMember:
     def __init__(self, config: GroupConfig, topics: Sequence[str]) -> None:
         self._configs = config
         self._topics = tuple(topics)
+        self._joined_topics = self._topics  # the subscription in the last JoinGroup
+        self._newest_counts: Mapping[str, int] = {}  # of the partitions of each topic
+        self._may_inherit = False  # whether the last JoinGroup may have replaced a static member
+        self._must_describe = False  # the group, before the next SyncGroup
         self.phase = Phase.JOINING
         self.coordinator: int | None = None
         self.request_epoch = 0
@@ -85,6 +95,7 @@ class ClassicMember:
         self._members: list[GroupMember] = []
         # The basis of the assignment; None: another member is the leader
         self._partition_counts: dict[str, int] | None = None
+        self._is_outdated = False  # whether the metadata differs from what the assignment is made for
         self._assignments: dict[str, bytes] = {}
         self._assignor = config.assignors[0]
         # The previous partitions, and their generation.
@@ -117,8 +128,8 @@ class ClassicMember:
 
     @property
     def is_stable(self) -> bool:
-        """Whether the member has joined, and has exactly the partitions that the group has assigned to it."""
-        return self.phase is Phase.STABLE
+        """Whether the member has joined, and has exactly the partitions of an assignment that is up to date."""
+        return self.phase is Phase.STABLE and not self._is_outdated
 
     @property
     def losing(self) -> frozenset[TopicPartition]:
@@ -158,11 +169,10 @@ class ClassicMember:
 
     def on_metadata(self, now_ms: float, topics: Sequence[str], counts: Mapping[str, int]) -> list[Effect]:
         """Handle new metadata: the topics to read, and the number of partitions of every topic."""
-        changed = tuple(topics) != self._topics
         self._topics = tuple(topics)
-        if self._partition_counts is not None:
-            changed = changed or any(counts.get(topic, 0) != count for topic, count in self._partition_counts.items())
-        return self._rebalance(now_ms) if changed and self.phase is Phase.STABLE else []
+        self._newest_counts = counts
+        self._compare_metadata()
+        return self._rebalance(now_ms) if self._is_outdated and self.phase is Phase.STABLE else []
 
     def leave(self, now_ms: float) -> list[Effect]:
         """Start leaving the consumer group: commit the processed offsets, then send LeaveGroup."""
@@ -223,6 +233,8 @@ class ClassicMember:
         self._delay_explained = False
         self.epoch = result.member
         self._partition_counts = None
+        self._compare_metadata()
+        self._must_describe = self._may_inherit
         self._assignor = result.assignor
         self._generation = result.member.generation
         if result.is_leader:
@@ -249,11 +261,29 @@ class ClassicMember:
         self._next_step_ms = now_ms
         return self.on_time(now_ms)
 
+    def on_described(self, now_ms: float, error: int, owned: frozenset[TopicPartition] | None) -> list[Effect]:
+        """Handle the partitions of all members. `owned` is None during a rebalance, and if the broker does not tell."""
+        self._request_pending = False
+        if error in COORDINATOR_MOVED or error in RETRIABLE:
+            return self._on_error(now_ms, error)
+        self._must_describe = False
+        if owned is not None and not self._watched_partitions() <= owned:
+            return self._reject_inherited_assignment(now_ms)
+        return self.on_time(now_ms)
+
     def on_synced(self, now_ms: float, error: int, data: bytes) -> list[Effect]:
         self._request_pending = False
         if error:
             return self._on_error(now_ms, error)
-        self.assigned = frozenset(read_assignment(data))
+        assignment = frozenset(read_assignment(data))
+        topics = set(self._joined_topics)
+        subscribed = frozenset(partition for partition in assignment if partition.topic in topics)
+        if self._may_inherit and subscribed != assignment:
+            return self._reject_inherited_assignment(now_ms)
+        return self._on_assignment(now_ms, subscribed)
+
+    def _on_assignment(self, now_ms: float, assignment: frozenset[TopicPartition]) -> list[Effect]:
+        self.assigned = assignment
         self._read = {}
         self._committed = {}
         self.phase = Phase.RESTORING
@@ -272,7 +302,8 @@ class ClassicMember:
 
     def on_heartbeat(self, now_ms: float, error: int) -> list[Effect]:
         self._heartbeat_pending = False
-        if error == ErrorCode.REBALANCE_IN_PROGRESS:
+        # A change during a rebalance waits for this heartbeat, so that a group reads even if its topics keep changing.
+        if error == ErrorCode.REBALANCE_IN_PROGRESS or (not error and self._is_outdated):
             return self._rebalance(now_ms)
         if not error or error in RETRIABLE:
             return []
@@ -309,6 +340,21 @@ class ClassicMember:
         """Whether the next heartbeat may be sent."""
         return self.coordinator is not None and self.phase in HEARTBEAT_PHASES and not self._heartbeat_pending
 
+    def _compare_metadata(self) -> None:
+        counts = self._partition_counts or {}
+        has_other_counts = any(self._newest_counts.get(topic, 0) != count for topic, count in counts.items())
+        self._is_outdated = has_other_counts or self._topics != self._joined_topics
+
+    def _watched_partitions(self) -> set[TopicPartition]:
+        """Return the partitions of this member's topics; for the leader, those of all members' topics."""
+        counts = self._partition_counts or {topic: self._newest_counts.get(topic, 0) for topic in self._joined_topics}
+        return {TopicPartition(topic, index) for topic, count in counts.items() for index in range(count)}
+
+    def _reject_inherited_assignment(self, now_ms: float) -> list[Effect]:
+        """Join with the generation in the subscription: a follower starts a rebalance only by changing that."""
+        self._previous = frozenset(), self._generation
+        return self._rejoin(now_ms)
+
     def _record_commit(self, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]) -> int:
         """Remember the committed offsets; returns the first relevant error, or 0."""
         self._request_pending = False
@@ -341,8 +387,12 @@ class ClassicMember:
             return [CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else []
         self._request_pending = True
         if self.phase is Phase.SYNCING:
+            if self._must_describe and self._watched_partitions():
+                return [DescribeGroup()]
             return [SyncGroup(self.epoch, self._assignments, self._assignor)]
         if self.phase is Phase.JOINING:
+            self._joined_topics = self._topics
+            self._may_inherit = self._configs.instance is not None and not self.epoch.member_id
             return [self._join_request()]
         if self.assigned:
             return [FetchOffsets(tuple(sorted(self.assigned)))]

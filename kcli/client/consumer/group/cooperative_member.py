@@ -9,7 +9,6 @@ from collections.abc import Mapping, Sequence
 from kcli.client.consumer.group.classic_member import ClassicMember, Phase
 from kcli.client.consumer.group.effects import Effect, FetchOffsets, JoinGroup, StartReading, StopReading
 from kcli.client.consumer.group.group_configs import GroupConfig
-from kcli.client.consumer.group.member_metadata import read_assignment
 from kcli.client.model import TopicPartition
 
 LEAVE_MS = 5_000  # how long leaving waits for the end of a rebalance
@@ -49,13 +48,10 @@ class CooperativeMember(ClassicMember):
         self._leave_deadline_ms = None
         return super().leave(now_ms)
 
-    def on_synced(self, now_ms: float, error: int, data: bytes) -> list[Effect]:
-        self._request_pending = False
-        if error:
-            return self._on_error(now_ms, error)
+    def _on_assignment(self, now_ms: float, assignment: frozenset[TopicPartition]) -> list[Effect]:
         if self._leave_deadline_ms is not None:
             return self._leave(now_ms)
-        self._new_assignment = frozenset(read_assignment(data))
+        self._new_assignment = assignment
         self._next_heartbeat_ms = now_ms + self._configs.heartbeat_ms
         if self.assigned - self._new_assignment:
             self.phase, self._commit_deadline_ms = Phase.COMMITTING, now_ms + self._configs.session_ms

@@ -12,6 +12,7 @@ from kcli.client.consumer.group.consumer_protocol_member import ConsumerProtocol
 from kcli.client.consumer.group.effects import (
     CommitOffsets,
     ConsumerHeartbeat,
+    DescribeGroup,
     Effect,
     FetchOffsets,
     FindCoordinator,
@@ -34,6 +35,7 @@ from kcli_protocol.messages.consumer_group_heartbeat import (
     ConsumerGroupHeartbeatResponse,
     TopicPartitions,
 )
+from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.heartbeat import HeartbeatRequest
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment, SyncGroupResponse
@@ -43,6 +45,7 @@ JOIN_MORE_MS = 5_000  # added to the timeout of a JoinGroup, which takes as long
 APIS: dict[type[Request], int] = {
     FindCoordinator: ApiKey.FIND_COORDINATOR,
     JoinGroup: ApiKey.JOIN_GROUP,
+    DescribeGroup: ApiKey.DESCRIBE_GROUPS,
     SyncGroup: ApiKey.SYNC_GROUP,
     FetchOffsets: ApiKey.OFFSET_FETCH,
     Heartbeat: ApiKey.HEARTBEAT,
@@ -147,6 +150,8 @@ class CoordinatorRequests:
                     name: encode_subscription(subscription, name, configs.rack) for name in configs.assignors
                 }
                 return group_requests.join_request(configs, member_id, subscriptions)
+            case DescribeGroup():
+                return DescribeGroupsRequest([configs.group])
             case SyncGroup(epoch, assignments, assignor):
                 member_assignments = [SyncGroupRequestAssignment(*entry) for entry in assignments.items()]
                 identity = epoch.generation, epoch.member_id, configs.instance
@@ -192,6 +197,8 @@ class CoordinatorRequests:
                 )
             case JoinGroup():
                 return lambda response, now_ms: member.on_joined(now_ms, group_requests.read_join(response))
+            case DescribeGroup():
+                return lambda response, now_ms: member.on_described(now_ms, *group_requests.read_owned(response))
             case SyncGroup():
                 return lambda response, now_ms: self._on_sync(now_ms, response)
             case FetchOffsets():

@@ -27,6 +27,10 @@ class FetchMetadata(NamedTuple):
     topics: frozenset[str]
 
 
+class DescribeGroup(NamedTuple):
+    """Request the partitions of all members. The result is passed to `on_described`."""
+
+
 class SyncGroup(NamedTuple):
     member: MemberEpoch
     assignments: Mapping[str, bytes]
@@ -87,6 +91,14 @@ class Fail(NamedTuple):
 
 
 Request = (
-    FindCoordinator | JoinGroup | SyncGroup | FetchOffsets | Heartbeat | CommitOffsets | LeaveGroup | ConsumerHeartbeat
+    FindCoordinator
+    | JoinGroup
+    | DescribeGroup
+    | SyncGroup
+    | FetchOffsets
+    | Heartbeat
+    | CommitOffsets
+    | LeaveGroup
+    | ConsumerHeartbeat
 )
 Effect = Request | FetchMetadata | StartReading | StopReading | Notify | ExplainDelay | Fail

@@ -90,6 +90,7 @@ class GroupReader:
         self.seen: set[TopicPartition] = set()  # all partitions that the member has ever been assigned
         self.resumed = False  # whether it started after records that the group has already committed
         self._metadata_wanted_since: float | None = None  # when the group leader began to wait for new metadata
+        self._group_topics: frozenset[str] = frozenset()  # of all members, when this one last was the leader
         self._explain: ExplainDelay | None = None
         self.rejection: str | None = None  # why joining the group takes long
         self._refreshed_ms = NEVER
@@ -97,7 +98,7 @@ class GroupReader:
         self._missing_reported = False
         self._last_progress_ms = network.now_ms()  # when the application last polled or processed anything
         self._has_left = False  # the member left the group because the application is blocked
-        self._keep_metadata(frozenset())
+        self._keep_metadata()
 
     @property
     def partition_count(self) -> int:
@@ -266,8 +267,9 @@ class GroupReader:
     def _partition_counts(self) -> dict[str, int]:
         return {name: len(view.leaders) for name, view in self._network.topology.topics.items()}
 
-    def _keep_metadata(self, further_topics: frozenset[str]) -> None:
-        self._selection.keep_metadata(self._network, further_topics)
+    def _keep_metadata(self) -> None:
+        offsets_topic = [coordinator_errors.OFFSETS_TOPIC] if self._explain else []
+        self._selection.keep_metadata(self._network, self._group_topics.union(offsets_topic))
 
     def _on_metadata(self) -> None:
         topics = self._selected_topics()
@@ -275,13 +277,14 @@ class GroupReader:
             self._missing_reported = True
             for name in self._missing:
                 self._selection.report_missing(name, self._network, waits=self._waits_for_topic)
+            self._keep_metadata()
         if self._explain and (
             self._selection.include or coordinator_errors.OFFSETS_TOPIC in self._network.topology.topics
         ):
             error = self._explain.error
             self._explain = None
             self._report_join_delay(coordinator_errors.explain(self._configs.group, error, self._network.topology))
-            self._keep_metadata(frozenset())
+            self._keep_metadata()
         member = self._member
         if member is None:
             self._join(topics)
@@ -296,6 +299,7 @@ class GroupReader:
         self._requests = CoordinatorRequests(
             self._network, self._configs, member, self._dispatch, self._listener.committed
         )
+        self._dispatch(lambda now: member.on_metadata(now, topics, self._partition_counts()))
 
     def _new_member(self, topics: Sequence[str]) -> ClassicMember:
         if self._configs.protocol == CLASSIC:
@@ -370,7 +374,8 @@ class GroupReader:
                 case FetchMetadata(topics):
                     self._metadata_wanted_since = self._network.now_ms()
                     self._explain = None
-                    self._keep_metadata(topics)
+                    self._group_topics = topics
+                    self._keep_metadata()
                 case Notify(text):
                     self._network.notice(text)
                 case ExplainDelay(error, message):
@@ -378,7 +383,7 @@ class GroupReader:
                         self._report_join_delay(reason)
                     else:
                         self._explain = effect
-                        self._keep_metadata(frozenset({coordinator_errors.OFFSETS_TOPIC}))
+                        self._keep_metadata()
                 case Fail(failure, unreadable):
                     if unreadable:
                         self._listener.assigned(unreadable)

@@ -4,10 +4,12 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
 from kcli.client.consumer.group.group_configs import GroupConfig
+from kcli.client.consumer.group.member_metadata import read_assignment
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import group_by_topic, partitions_by_topic
 from kcli_protocol.consumer_protocol import PROTOCOL_TYPE
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.messages.describe_groups import DescribeGroupsResponse
 from kcli_protocol.messages.join_group import JoinGroupRequest, JoinGroupRequestProtocol, JoinGroupResponse
 from kcli_protocol.messages.leave_group import LeaveGroupRequest, MemberIdentity
 from kcli_protocol.messages.offset_commit import (
@@ -56,10 +58,18 @@ def read_join(response: JoinGroupResponse) -> JoinResult:
     return JoinResult(
         response.error_code,
         MemberEpoch(response.member_id, response.generation_id),
-        response.leader == response.member_id and not response.skip_assignment,
+        response.leader == response.member_id,  # even with skip_assignment, since the leader watches the partitions
         tuple([(member.member_id, member.group_instance_id, member.metadata) for member in response.members]),
         response.protocol_name or "",
     )
+
+
+def read_owned(response: DescribeGroupsResponse) -> tuple[int, frozenset[TopicPartition] | None]:
+    """Return the error code, and the partitions of all members if the group is stable. Raises Failure."""
+    (group,) = response.groups
+    if group.error_code or group.group_state != "Stable":
+        return group.error_code, None
+    return 0, frozenset(tp for member in group.members for tp in read_assignment(member.member_assignment))
 
 
 def leave_request(config: GroupConfig, member: MemberEpoch) -> LeaveGroupRequest:

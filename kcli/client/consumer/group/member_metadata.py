@@ -54,6 +54,8 @@ def encode_subscription(subscription: MemberSubscription, assignor: str = "range
     user_data = bytearray()
     if assignor == STICKY:
         encoder(_sticky())(StickyUserData(_grouped_by_topic(subscription.owned)), user_data)
+    # The other assignors ignore user data, but the coordinator rebalances if it has changed.
+    if assignor == STICKY or subscription.generation != NO_GENERATION:
         user_data += generation
     return consumer_protocol.encode(
         Subscription(subscription.topics, bytes(user_data) or None, rack_id=rack), 3 if rack else 0

@@ -42,10 +42,10 @@ def test_join_group_and_leave_group_requests_have_the_member_fields() -> None:
 
 
 @pytest.mark.parametrize(("leader", "skip"), [("me", False), ("you", False), ("me", True)])
-def test_group_leader_assigns_unless_skip_assignment_is_set(leader: str, skip: bool) -> None:
+def test_group_leader_leads_even_if_skip_assignment_is_set(leader: str, skip: bool) -> None:
     members = (JoinGroupResponseMember("me", "i", b"abc"), JoinGroupResponseMember("you", None, b""))
     response = JoinGroupResponse(0, 0, 5, "consumer", "range", leader, skip, "me", members)
-    expected = JoinResult(0, ME, leader == "me" and not skip, (("me", "i", b"abc"), ("you", None, b"")))
+    expected = JoinResult(0, ME, leader == "me", (("me", "i", b"abc"), ("you", None, b"")))
     assert group_requests.read_join(response) == expected
 
 
