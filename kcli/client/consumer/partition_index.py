@@ -37,6 +37,7 @@ class PartitionState:
         "epoch_starts",
         "fetched_epoch",
         "is_at_end",
+        "is_in_range",
         "leader_epoch",
         "misses",
         "next_fetch",
@@ -58,6 +59,7 @@ class PartitionState:
         self.next_fetch = start  # after the data that has been fetched but not returned
         self.wait_until_ms = 0.0  # the end of its delay, if it is delayed
         self.is_at_end = False  # whether the last response had no records to offer
+        self.is_in_range = False  # whether a broker has chosen or accepted the offset to fetch from
         self.misses = 0  # failures in a row
         self.reported_error = 0  # the error that has been reported to the user
         self.preferred_replica = NO_REPLICA  # the replica that the leader suggested, valid until `preferred_until_ms`

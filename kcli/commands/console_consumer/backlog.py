@@ -51,8 +51,12 @@ class Backlog:
         return self._maybe_unread[-1] if self._maybe_unread else None
 
     def _is_unread(self, partition: TopicPartition) -> bool:
+        if partition not in self._member.assignment:
+            return False
         end = self._end(partition)
-        return partition in self._member.assignment and (end is None or self._member.position(partition) < end)
+        position = self._member.position(partition)
+        # An offset beyond the end is valid if another member has read newer records. Only a Fetch can tell.
+        return end is None or position < end or (position > end and self._fetcher.may_be_out_of_range(partition))
 
     def _end(self, partition: TopicPartition) -> int | None:
         lookup = self._lookups.get(partition)
