@@ -23,6 +23,7 @@ from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
 from kcli.command_line.options import INT, GivenOptions
+from kcli.command_line.suggestions import suggest_command
 from kcli.errors import UsageError, error_message
 from kcli.perf import render_verifiable as render
 from kcli.perf.verifiable import VerifiableRun
@@ -167,7 +168,9 @@ class GroupRun(VerifiableRun, GroupListener):
     def _read(self, connection: Connection, network: Network, stop: DeferredStop) -> None:
         creates_topic = TypedConfigs(connection.configs).flag("allow.auto.create.topics", True)
         selection = TopicSelection((self._topic,), create=creates_topic)
-        member = self._member = GroupReader(network, Fetcher(network, self._fetch), selection, self._group, self)
+        member = self._member = GroupReader(
+            network, Fetcher(network, self._fetch), selection, self._group, self, suggest=suggest_command
+        )
         while not self._is_finished:
             stop.check()
             member.poll(FOREVER_MS)

@@ -9,6 +9,7 @@ from kcli.client.consumer.group.group_reader import GroupReader
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.nonblocking_output import Output
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands.console_consumer.backlog import Backlog
 from kcli.commands.console_consumer.group_printer import GroupPrinter
 from kcli.commands.console_consumer.reader import LEADER_TIMEOUT_MS, RECORDS, START_TIMEOUT_MS, ReadTask, TaskReader
@@ -65,6 +66,7 @@ class MemberReader(TaskReader):
             listener=self.printer,
             random_bytes=random_bytes,
             waits_for_topic=not task.until_end,
+            suggest=suggest_command,
         )
         self._group = group.group
         self._backlog = Backlog(self._member, fetcher) if task.until_end else None
@@ -106,6 +108,7 @@ class MemberReader(TaskReader):
         member = self._member
         if member.rejection:
             raise Failure(f"Nothing could be read within {timeout_ms:g} ms.")
+        member.raise_if_offsets_are_pending()
         self._leaderless.raise_if_unread()
         unread = self._unread()
         if unread and member.is_stable and not member.assignment:

@@ -87,6 +87,7 @@ class ClassicMember:
         self._being_read: frozenset[TopicPartition] = frozenset()
         self._delayed_since_ms: float | None = None  # when the coordinator first returned a retriable error
         self._delay_explained = False
+        self.awaits_transaction = False  # whether pending offsets keep it from reading its new partitions
         self._committed: dict[TopicPartition, int] = {}
         self._request_pending = self._heartbeat_pending = False
         self._next_step_ms = self._next_heartbeat_ms = self._commit_deadline_ms = 0.0
@@ -406,6 +407,7 @@ class ClassicMember:
 
     def _start_reading(self, assigned: frozenset[TopicPartition], offsets: Mapping[TopicPartition, int]) -> Effect:
         """Start each assigned partition at its committed offset, or according to auto.offset.reset if it has none."""
+        self.awaits_transaction = False
         committed = {
             partition: offset for partition, offset in offsets.items() if offset >= 0 and partition in assigned
         }
@@ -477,9 +479,13 @@ class ClassicMember:
 
     def _explain_delay(self, now_ms: float, error: int, message: str | None = None) -> list[Effect]:
         """Explain to the user, once, that joining is delayed by retriable coordinator errors, if that takes long."""
+        if error == UNSTABLE and not self.awaits_transaction:
+            self.awaits_transaction = True
+            self._delayed_since_ms = None
+            self._delay_explained = False
         if self._delayed_since_ms is None:
             self._delayed_since_ms = now_ms
-        is_reading = self.phase in (Phase.STABLE, Phase.LEAVING) and self.assigned
+        is_reading = self.phase in (Phase.STABLE, Phase.LEAVING) and self.assigned and error != UNSTABLE
         if self._delay_explained or is_reading or now_ms < self._delayed_since_ms + EXPLAIN_MS:
             return []
         self._delay_explained = True

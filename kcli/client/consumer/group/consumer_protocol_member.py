@@ -73,7 +73,10 @@ class ConsumerProtocolMember(ClassicMember):
             return self._explain_delay(now_ms, error, message)
         if error:
             return self._on_error(now_ms, error, message)
-        self._delayed_since_ms, self._delay_explained, self._epoch_is_stale = None, False, False
+        if not self.awaits_transaction:
+            self._delayed_since_ms = None
+            self._delay_explained = False
+        self._epoch_is_stale = False
         has_joined = self.epoch.generation == JOIN
         self.epoch, self._heartbeat_interval_ms = MemberEpoch(self.epoch.member_id, epoch), interval_ms
         if target is None:
@@ -133,6 +136,7 @@ class ConsumerProtocolMember(ClassicMember):
         if added := self._target - self.assigned:
             self._request_pending = True
             return [FetchOffsets(tuple(sorted(added)))]
+        self.awaits_transaction = False
         announcement = [StartReading({})] if self._is_target_new else []
         self._is_target_new = False
         self._next_step_ms = now_ms + self._configs.commit_ms

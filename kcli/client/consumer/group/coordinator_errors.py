@@ -1,7 +1,7 @@
 """Explains why a group cannot start: by the broker's message, or by the state of the offsets topic."""
 
 from kcli.client.pipeline.topology import Topology
-from kcli.errors import error_code, error_message
+from kcli.errors import Failure, error_code, error_message
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.hashing import partition_for
 
@@ -16,6 +16,14 @@ def coordinator_message(error: int, message: str | None) -> str | None:
         if message
         and message not in (error_message(error), *((known_error.name, known_error.exception) if known_error else ()))
         else None
+    )
+
+
+def pending_offsets(group: str) -> Failure:
+    return Failure(
+        f"The group {group} is waiting for an open transaction that has committed offsets for it.",
+        "To find the transaction, look for the state Ongoing in:",
+        command=("transactions", "list"),
     )
 
 

@@ -34,7 +34,7 @@ class GroupConfig(NamedTuple):
     auto_commit: bool = True
     commit_ms: int = 5_000
     reset: str = "latest"
-    stable: bool = False  # whether to wait for offsets of open transactions
+    stable: bool = False  # whether to wait for offsets of open transactions, even without auto_commit
     backoff_ms: int = 100
     protocol: str = CLASSIC
     assignors: tuple[str, ...] = DEFAULT_ASSIGNORS  # supported as the leader, preferred one first

@@ -34,6 +34,7 @@ from kcli.client.consumer.topic_subscription import NEVER, REFRESH_MS, TopicSele
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.network import Item, Network, TooManyConnections
 from kcli.errors import Failure
+from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
 
 CLOSE_MS = 10_000  # how long the last commit and leaving the group may take
@@ -60,7 +61,7 @@ class GroupListener:
 class GroupReader:
     """Consumes as a member of a consumer group, using `fetcher` to read the assigned partitions.
 
-    `network` must already be started.
+    `network` must already be started. `suggest` turns the arguments of a kcli command into a line for the user.
     """
 
     def __init__(
@@ -73,6 +74,7 @@ class GroupReader:
         random_bytes: Callable[[int], bytes] = os.urandom,
         *,
         waits_for_topic: bool = True,
+        suggest: Callable[..., str] = lambda *arguments: " ".join(("kcli", *arguments)),
     ) -> None:
         self._network = network
         self._fetcher = fetcher
@@ -81,6 +83,7 @@ class GroupReader:
         self._listener = listener or GroupListener()
         self._random_bytes = random_bytes
         self._waits_for_topic = waits_for_topic
+        self._suggest = suggest
         self._member: ClassicMember | None = None  # None: there is no metadata yet
         self._requests: CoordinatorRequests
         self._positions = ReadPositions()
@@ -113,6 +116,11 @@ class GroupReader:
     def is_stable(self) -> bool:
         """Whether the member has joined, and knows of no rebalance."""
         return self._member is not None and self._member.is_stable
+
+    def raise_if_offsets_are_pending(self) -> None:
+        """Raise Failure if an open transaction keeps a member that commits from reading some of its partitions."""
+        if self._member and self._member.awaits_transaction and self._configs.auto_commit:
+            raise coordinator_errors.pending_offsets(self._configs.group)
 
     def selected_partitions(self) -> set[TopicPartition]:
         """Return all partitions of the subscribed topics, including those assigned to other members."""
@@ -378,6 +386,10 @@ class GroupReader:
                     self._keep_metadata()
                 case Notify(text):
                     self._network.notice(text)
+                case ExplainDelay(ErrorCode.UNSTABLE_OFFSET_COMMIT):
+                    delay = coordinator_errors.pending_offsets(self._configs.group)
+                    self.rejection = delay.message
+                    self._network.notice(f"{delay.message}\n{delay.advice} {self._suggest(*delay.command)}")
                 case ExplainDelay(error, message):
                     if reason := coordinator_errors.coordinator_message(error, message):
                         self._report_join_delay(reason)

@@ -78,8 +78,9 @@ def leave_request(config: GroupConfig, member: MemberEpoch) -> LeaveGroupRequest
 
 
 def offset_fetch_request(config: GroupConfig, partitions: Iterable[TopicPartition]) -> OffsetFetchRequest:
+    """A member that commits waits for the offsets of open transactions, because its commits would replace them."""
     topics = [OffsetFetchRequestTopic(topic, indexes) for topic, indexes in partitions_by_topic(partitions).items()]
-    return OffsetFetchRequest(config.group, topics, require_stable=config.stable)
+    return OffsetFetchRequest(config.group, topics, require_stable=config.stable or config.auto_commit)
 
 
 def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[TopicPartition, int]]:
