@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import (
     ANY,
+    ConfigKey,
     DirectoryMoveStatus,
     LeftoverThrottles,
     MoveStatus,
@@ -236,6 +237,17 @@ def uncleared_throttle(place: str, reason: str, unthrottle_command: str) -> str:
 
 def throttle_in_use(places: LeftoverThrottles, unthrottle_command: str) -> str:
     return f"The throttle on {_places(places)} remains for other copies. Afterward, run: {unthrottle_command}"
+
+
+def deleted_foreign_rates(rates: Mapping[ConfigKey, str]) -> str:
+    """List all deleted rates that kcli has not set. The user may have no other record of them."""
+    brokers = dict[str, list[int]]()
+    for key, rate in rates.items():
+        brokers.setdefault(f"{key.config}={rate}", []).append(int(key.name))
+    lines = [f"  {config} on broker{_s(ids)} {broker_ids(sorted(ids))}" for config, ids in sorted(brokers.items())]
+    return "\n".join(
+        ["Deleted these rates, which another reassignment has used. Set any permanent ones again:", *lines]
+    )
 
 
 def planned_cancellations(moves: Iterable[Reassignment], relocating: Iterable[ReplicaKey]) -> list[str]:

@@ -298,12 +298,16 @@ def release(
     command = unthrottle_command("--leftovers")
     reasons = {f"{key.kind} {key.name}": failures[key].message for key in sorted(failures)}
     needed = in_use.keys() - failures.keys()
+    rates = {key: changes[key].value for key in changes.keys() - failures.keys() - needed if key.kind == "broker"}
+    deleted = {key: foreign_rate for key in rates if rates[key] is None and (foreign_rate := claims[key].foreign_rate)}
+    if deleted:
+        print_message(render.deleted_foreign_rates(deleted))
     return ClearedThrottles(
         places=throttle_claims.places(changes.keys() - failures.keys() - needed),
         remaining=tuple(render.uncleared_throttle(place, reason, command) for place, reason in reasons.items()),
         notes=(render.throttle_in_use(throttle_claims.places(needed), command),) if needed else (),
         claims={key: claims[key] for key in in_use.keys() | failures.keys()},
-        rates={key: changes[key].value for key in changes.keys() - failures.keys() - needed if key.kind == "broker"},
+        rates=rates,
         transient_failure=next(filter(is_transient, failures.values()), None),
     )
 

@@ -271,6 +271,7 @@ def release_claims(
     is_late  whether the run ended earlier, in which case values that others have set since then are kept
     """
     idle = {*partitions} - {move.topic_partition for move in moves}
+    own_brokers = {str(broker) for move in moves if move.topic_partition in partitions for broker in move.replicas}
     changes = ConfigChanges()
     remaining = {key: claim for key, claim in claims.items() if key not in configs}
     for key in sorted(claims.keys() & configs.keys()):
@@ -284,7 +285,9 @@ def release_claims(
             had_rate = claim.original is not None or had_default
             is_restorable = had_rate and value in (claim.original, claim.value)
             is_needed = key in others.of_moves or (key in others.of_refills and not is_restorable)
-            change = _release_rate(key, claim, value, is_needed=is_needed, is_late=is_late)
+            change = _release_rate(
+                key, claim, value, is_needed=is_needed, limits_own_move=key.name in own_brokers, is_late=is_late
+            )
         elif claim.value is not None and value == claim.value:  # the whole list was replaced
             is_needed = any(move.topic == key.name for move in moves)
             change = None if is_needed or value == claim.original else _config_change(key, claim.original)
@@ -301,11 +304,12 @@ def release_claims(
 
 
 def _release_rate(
-    key: ConfigKey, claim: ThrottleClaim, value: str | None, *, is_needed: bool, is_late: bool
+    key: ConfigKey, claim: ThrottleClaim, value: str | None, *, is_needed: bool, limits_own_move: bool, is_late: bool
 ) -> ConfigChange | None:
     if is_needed:
         is_overridden = claim.foreign_rate and claim.foreign_rate != value == claim.value
-        return _config_change(key, claim.foreign_rate) if is_overridden else None
+        speeds_up_own_move = limits_own_move and int(claim.foreign_rate or 0) > int(value or 0)
+        return _config_change(key, claim.foreign_rate) if is_overridden and not speeds_up_own_move else None
     # Only the owner of a foreign rate knows the permanent rate, and may have restored it already.
     if (is_late or claim.foreign_rate) and not claim.knows(value):
         return None

@@ -287,10 +287,25 @@ class Campaign:
         )
 
     def _may_have_left_rates(self, configs):
-        """Return whether the only changed configs are throttle rates left behind by two concurrent operators.
+        """Return whether the only changed configs are throttle rates that two concurrent operators have mistaken.
 
         Between two moves of a run, another machine cannot distinguish that run's rate from a preexisting throttle.
         """
         rates = [str(actor.options.throttle) for actor in self.actors if actor.options.throttle]
         changed = {key for key, _ in configs.items() ^ self.standing.items()}
-        return len(rates) == 2 and bool(changed) and all(configs.get(key) in rates for key in changed)
+        are_excused = all(configs[key] in rates if key in configs else self._may_have_deleted(key) for key in changed)
+        return len(rates) == 2 and bool(changed) and are_excused
+
+    def _may_have_deleted(self, key):
+        """Return whether an operator has seen this preexisting rate on the other's moves, and reported its deletion.
+
+        The cluster would have looked the same if the other operator had set that rate for its moves.
+        """
+        _, broker, name = key
+        rate = self.standing[key]
+        return any(
+            line.startswith(f"  {name}={rate} on broker") and broker in line.split()[-1].split(",")
+            for actor in self.actors
+            if rate in self.rules.foreign_rates[actor]
+            for line in actor.output
+        )

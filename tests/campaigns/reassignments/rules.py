@@ -1,9 +1,10 @@
 """What must hold at every moment of a reassignment. These checks see the model, and the requests of each operator."""
 
 import math
+from collections import defaultdict
 
 from kcli.reassignments.runs.observer import ROUNDS_PER_FULL_LISTING
-from tests.campaigns.reassignments.cluster import CORDONS, DIRECTORY_RATE, MIN_ISR
+from tests.campaigns.reassignments.cluster import CORDONS, DIRECTORY_RATE, FOLLOWER_RATE, LEADER_RATE, MIN_ISR
 from tests.campaigns.reassignments.disturbances import TOOL_RATES
 
 ROUND_S = 5
@@ -18,6 +19,7 @@ class Rules:
         self._actors = set()
         self._unnoticed_until_s = {}  # by broker and path
         self._lifted = set()  # the copies whose throttle another client has changed since their run's last round
+        self.foreign_rates = defaultdict(set)  # by operator: the rates that it has read on the other's throttled moves
 
     def note_lifted_throttles(self):
         self._lifted.update(self._throttled)
@@ -29,11 +31,19 @@ class Rules:
         self._lifted -= {move.topic_partition for move in moves if self._cluster.running.issuperset(move.replicas)}
 
     def before_request(self, actor, name, arguments):
+        self._note_request(actor, name, arguments)
+        self._check_request(actor, name, arguments)
+
+    def _note_request(self, actor, name, arguments):
         self._actors.add(actor)
         if name == "alter_replica_log_dirs":
             self._note_relocations(*arguments)
         elif name == "incremental_alter_configs":
             self._note_restored_rates(arguments[0])
+        elif name == "describe_configs":
+            self._note_foreign_rates(actor, arguments[0])
+
+    def _check_request(self, actor, name, arguments):
         if name == "alter_partition_reassignments":
             for tp, target in arguments[0].items():
                 self.check_remaining_isr(self._cluster.partition(tp), target)
@@ -54,6 +64,12 @@ class Rules:
         elif name == "incremental_alter_configs" and not actor.may_change_throttles:
             names = {change.name for changes in arguments[0].values() for change in changes}
             assert names <= {CORDONS}, f"a run without a throttle changes {names}"
+
+    def _note_foreign_rates(self, actor, resources):
+        moves = [move for tp, move in self._cluster.moving.items() if tp in self._throttled and tp not in actor.targets]
+        for resource in {("broker", str(broker)) for move in moves for broker in move.replicas}.intersection(resources):
+            configs = self._cluster.configs[resource]
+            self.foreign_rates[actor].update(configs[name] for name in (LEADER_RATE, FOLLOWER_RATE) if name in configs)
 
     def _note_relocations(self, broker, paths):
         """No request lists the moves between log directories, so other operators notice them only at a full listing."""

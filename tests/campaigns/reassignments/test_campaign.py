@@ -52,3 +52,10 @@ def test_a_batch_that_is_due_just_after_a_crash_waits_for_the_fencing(seed, tmp_
     campaign = Campaign(seed, "small", tmp_path)
     campaign.play()
     assert any("for the controller to fence" in line for actor in campaign.actors for line in actor.output)
+
+
+@pytest.mark.long
+def test_a_permanent_rate_that_looks_like_another_operators_is_deleted_with_a_message(tmp_path):
+    campaign = Campaign(361, "small", tmp_path)
+    campaign.play()
+    assert campaign.counts["rates that two journals could not restore"] == 1

@@ -207,3 +207,26 @@ def test_a_run_neither_raises_nor_clears_the_rate_of_a_refill(is_set_during_the_
 
     story.finish(story.ann)
     assert story.configs() == {"refilled": {LEADERS: "*"}, "0": {LEADER_RATE: str(2 * MB)}}
+
+
+def test_a_release_does_not_give_its_own_move_the_higher_rate_of_another_operator(story):
+    story.topic("t", (0,), (0,))
+    story.bob.apply(plan(t=[None, (1,)]), options(8))
+    story.play(1, story.bob)
+    story.ann.apply(plan(t=[(1,)]), options(2))
+    story.play(2, story.ann)
+    story.ann.interrupt()
+    story.ann.clear_leftovers()
+    assert rate(story, "t", 1) == 2
+
+
+def test_a_run_reports_a_rate_that_it_deletes_because_another_move_has_used_it(story):
+    story.topic("short", (0,), megabytes=20)
+    story.topic("long", (0,), megabytes=40)
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(7 * MB)
+    story.cluster.configs["topic", "short"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    story.cluster.reassign(story.cluster.topics["short"][0], (1,))
+    story.ann.apply(plan(long=[(1,)]), options(4))
+    story.finish(story.ann)
+    assert "1" not in story.configs()
+    assert f"  {FOLLOWER_RATE}={7 * MB} on broker 1" in story.ann.output
