@@ -15,6 +15,7 @@ from kcli.printing import print_message
 from kcli.reassignments import cordons
 from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import demotion
+from kcli.reassignments.planner.comparison import Comparison
 from kcli.reassignments.planner.replica_placement import check_brokers
 from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.partition_status import partitions_of
@@ -28,7 +29,8 @@ from kcli.text.units import format_duration
 def end_demotions(admin: Admin | None, brokers: frozenset[int], plan_options: PlanOptions) -> Report:
     """Let demoted brokers lead again: the partitions that the journal remembers, or else their fair share."""
     admin = _connected(admin, plan_options)
-    history = demotion.with_original_orders(policy.demotions(admin.cluster_id()))
+    recorded = policy.demotions(admin.cluster_id())
+    history = demotion.with_original_orders(recorded)
     demotions = {
         broker: entries for broker, entries in maintenance.demotion_entries(history).items() if broker in brokers
     }
@@ -38,7 +40,14 @@ def end_demotions(admin: Admin | None, brokers: frozenset[int], plan_options: Pl
 
     def make_moves(layout: ReplicaLayout) -> Moves:
         check_brokers(layout, brokers)
-        return demotion.end_demotions(layout, brokers, history)
+        moves = demotion.return_leaderships(layout, demotion.displaced_leaders(layout, brokers, recorded))
+        moves |= demotion.end_demotions(layout.after(moves), brokers, history)
+        return {
+            partition: replicas for partition, replicas in moves.items() if replicas != layout.partitions[partition]
+        }
+
+    def explain(comparison: Comparison) -> Iterable[str]:
+        return demotion.unreturned_leaderships(demotion.displaced_leaders(comparison.before.layout, brokers, recorded))
 
     def must_lead(layout: ReplicaLayout) -> set[TopicPartition]:
         return {partition for partition, replicas in layout.partitions.items() if not brokers.isdisjoint(replicas[:1])}
@@ -53,6 +62,7 @@ def end_demotions(admin: Admin | None, brokers: frozenset[int], plan_options: Pl
         action="demote",
         title=f"End the demotion of {brokers_text(brokers)}",
         make_moves=make_moves,
+        explain=explain,
         promoted=brokers,
         only_reorders=True,
         must_lead=must_lead,

@@ -4,6 +4,7 @@ import math
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from itertools import product
+from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import RecordedReassignment
@@ -128,6 +129,79 @@ def restore_orders(layout: ReplicaLayout, demotions: Mapping[int, Sequence[Recor
         if reordered != layout.partitions[partition]:
             moves[partition] = reordered
     return moves
+
+
+class DisplacedLeader(NamedTuple):
+    """A preferred leader that the demotion of another broker has replaced, because it was out of sync.
+
+    obstacle  why it cannot get the partition back now, or None
+    """
+
+    partition: TopicPartition
+    broker: int
+    obstacle: str | None
+
+
+def displaced_leaders(
+    layout: ReplicaLayout, brokers: Set[int], history: Sequence[RecordedReassignment]
+) -> Iterator[DisplacedLeader]:
+    """Yield the preferred leaders that are still displaced by the demotions of `brokers`.
+
+    history  the demotions as they are in the journal, the newest last
+    """
+    layout = layout.with_policy(demoted=layout.policy.demoted - brokers)
+    displaced = dict[TopicPartition, int]()
+    substitutes = defaultdict[TopicPartition, set[int]](set)  # a later demotion may have replaced the first one
+    for entry in history:
+        is_ending = not brokers.isdisjoint({*entry.demoted} - {*entry.ended})
+        former = {target.topic_partition: target.replicas for target in entry.former}
+        for target in entry.plan:
+            partition = target.topic_partition
+            former_leader = former.get(partition, target.replicas)[0]
+            if is_ending and former_leader not in (target.replicas[0], *entry.demoted):
+                displaced.setdefault(partition, former_leader)
+            if partition in displaced:
+                substitutes[partition].add(target.replicas[0])
+    for partition, broker in sorted(displaced.items()):
+        if broker in layout.partitions.get(partition, ())[1:]:
+            obstacle = _obstacle_to_return(layout, partition, broker, substitutes[partition])
+            yield DisplacedLeader(partition, broker, obstacle)
+
+
+def _obstacle_to_return(
+    layout: ReplicaLayout, partition: TopicPartition, broker: int, substitutes: Set[int]
+) -> str | None:
+    replicas = layout.partitions[partition]
+    if replicas[0] not in substitutes:
+        return "another command has chosen the preferred leader since"
+    if broker in layout.policy.demoted:
+        return "it is demoted"
+    if broker not in layout.brokers or broker not in layout.isr.get(partition, replicas):
+        return "it is not in sync"
+    if broker not in _successors(layout, partition, set()):
+        return "a placement rule prefers another leader"
+    return _obstacle(layout, partition, set())
+
+
+def return_leaderships(layout: ReplicaLayout, displaced: Iterable[DisplacedLeader]) -> Moves:
+    return {
+        partition: (broker, *(replica for replica in layout.partitions[partition] if replica != broker))
+        for partition, broker, obstacle in displaced
+        if obstacle is None
+    }
+
+
+def unreturned_leaderships(displaced: Iterable[DisplacedLeader]) -> Iterator[str]:
+    """Yield messages that list the partitions whose preferred leader stays displaced."""
+    names = defaultdict[tuple[int, str], list[str]](list)
+    for partition, broker, obstacle in displaced:
+        if obstacle:
+            names[broker, obstacle].append(str(partition))
+    for (broker, obstacle), partitions in sorted(names.items()):
+        yield (
+            f"Broker {broker} does not get back the leaderships that it lost in the demotion, because {obstacle}: "
+            f"{few_of(partitions)}."
+        )
 
 
 def given_up_leaders(broker: int, demotions: Iterable[RecordedReassignment]) -> set[TopicPartition]:

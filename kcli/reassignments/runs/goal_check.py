@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping
 
 from kcli.client.admin import Admin
-from kcli.client.model import Partition, TopicPartition
+from kcli.client.model import Partition, Topic, TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS
 from kcli.errors import BrokerError, few_of
 from kcli.printing import print_message
@@ -37,6 +37,7 @@ class GoalCheck:
         self._reported_waits = set[Wait]()
         self._started_ms: int | None = None
         self._seen_elections = dict[TopicPartition, int]()
+        self._topic_ids = dict[str, str]()  # as of the last step
         self.failures = list[str]()
         self.leaders = dict[TopicPartition, str]()
         self.is_finished = False
@@ -58,7 +59,9 @@ class GoalCheck:
         purpose = self._purpose._replace(leaders=self._purpose.leaders - reported)
         log_dirs = self._observer.log_dirs({*purpose.drained, *purpose.demoted})
         topics = None if log_dirs else sorted({partition.topic for partition in purpose.leaders})
-        partitions = partitions_of(self._observer.describe_topics(topics) if topics != [] else ())
+        described = self._observer.describe_topics(topics) if topics != [] else ()
+        partitions = partitions_of(described)
+        recreated = self._recreated_topics(described, goal)
         waits = Waits(self._waiting_since_ms, now_ms)
         self.failures = []
         self.leaders = {}
@@ -74,7 +77,8 @@ class GoalCheck:
 
         elections = []
         wrong = end_state.with_wrong_leader(purpose, partitions)
-        unseen = self._unseen_elections(elected, {*wrong}, now_ms)
+        # An election in a topic that has been recreated since will never show in the metadata.
+        unseen = self._unseen_elections(elected, {tp for tp in wrong if tp.topic not in recreated}, now_ms)
         for partition in wrong:
             if partition in unseen:
                 continue  # the controller has confirmed the leader, whatever this broker's metadata says
@@ -90,6 +94,12 @@ class GoalCheck:
         is_waiting = any(now_ms - since_ms < wait.limit_ms for wait, since_ms in waits.since_ms.items())
         self.is_finished = not (elections or is_waiting)
         return elections[: goal.pace.batch_size]
+
+    def _recreated_topics(self, topics: Collection[Topic], goal: Goal) -> set[str]:
+        """Return the topics that have another ID than in the last step, or at the start of the run."""
+        previous_ids = {**goal.topic_ids, **self._topic_ids}
+        self._topic_ids |= {topic.name: topic.id for topic in topics}
+        return {topic.name for topic in topics if topic.id != previous_ids.get(topic.name, topic.id)}
 
     def _unseen_elections(
         self, elected: Mapping[TopicPartition, int], wrong: Collection[TopicPartition], now_ms: int

@@ -5,7 +5,13 @@ import pytest
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import RecordedReassignment, TargetReplicas
 from kcli.reassignments.model import Release, TopicRule
-from kcli.reassignments.planner.demotion import demote, end_demotions, remaining_leaderships, restore_orders
+from kcli.reassignments.planner.demotion import (
+    demote,
+    displaced_leaders,
+    end_demotions,
+    remaining_leaderships,
+    restore_orders,
+)
 from tests.support.sample_data.replica_layouts import text
 
 T0, T1 = TopicPartition("t", 0), TopicPartition("t", 1)
@@ -87,3 +93,32 @@ def test_without_a_journal_a_broker_gets_its_share_from_those_that_lead_most(par
     layout = layout.after(end_demotions(layout, {1}, []))
     assert sorted(replicas[0] for replicas in layout.partitions.values()) == leaders
     assert end_demotions(layout, {1}, []) == {}
+
+
+def demotion_of(broker, before, after):
+    plan, former = (TargetReplicas(*T0, after),), (TargetReplicas(*T0, before),)
+    return RecordedReassignment("id", "cluster", "", plan, former, demoted=(broker,))
+
+
+@pytest.mark.parametrize(
+    ("layout", "obstacle"),
+    [
+        (text("0:231"), None),
+        (text("0:231")._replace(isr={T0: (1, 2)}), "it is not in sync"),
+        (text("0:231")._replace(moving=frozenset({T0})), "a reassignment is in progress"),
+        (text("0:231").with_policy(demoted=frozenset({1, 3})), "it is demoted"),
+        (
+            text("0:231").with_policy(rules={"t": TopicRule(frozenset({1, 2, 3}), leaders=(2,))}),
+            "a placement rule prefers another leader",
+        ),
+        (text("0:123"), "another command has chosen the preferred leader since"),
+    ],
+)
+def test_a_leader_that_was_displaced_by_a_demotion_returns_unless_it_has_an_obstacle(layout, obstacle):
+    assert [*displaced_leaders(layout, {1}, [demotion_of(1, (3, 1, 2), (2, 3, 1))])] == [(T0, 3, obstacle)]
+
+
+def test_a_displaced_leader_returns_even_if_its_substitute_was_demoted_too():
+    history = [demotion_of(1, (3, 1, 2, 4), (2, 3, 4, 1)), demotion_of(2, (2, 3, 4, 1), (4, 3, 1, 2))]
+    assert [*displaced_leaders(text("0:4312"), {1}, history)] == [(T0, 3, None)]
+    assert [*displaced_leaders(text("0:4312"), {2}, history)] == []
