@@ -27,8 +27,8 @@ STEPS = (Step.ADD_REPLICAS, Step.REMOVE_REPLICAS)
 def plan_moves(admin: Admin, changes: Sequence[Change]) -> tuple[ClusterLayout, Moves]:
     """Return the current replica layout, and the moves that give the topics their new replication factors.
 
-    A reassignment in progress that leads to the right number is taken over: an interrupted run has left it.
-    Raises Failure: there are other reassignments, or too few brokers.
+    The moves include each reassignment in progress whose target has the new replication factor, so that a repeated
+    command resumes an interrupted one. Raises Failure if any other is in progress, or if there are too few brokers.
     """
     factors = {change.resource.name: int(str(change.new[REPLICAS])) for change in changes}
     in_progress = moves_in_progress(admin)

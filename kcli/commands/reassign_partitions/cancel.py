@@ -43,11 +43,21 @@ def cancel(admin: Admin, request: CancelRequest, presentation: Presentation) -> 
     plan = read_plan(request.reassignment_json_file)
     timeout_ms = parse_timeout_ms(request.timeout)
     if request.dry_run:
-        changes = render.planned_cancellations(_read_moves(admin, plan), _read_log_dir_moves(admin, plan))
-        return dry_runs.report(changes if request.preserve_throttles else [*changes, "clear the throttles of the plan"])
+        return _dry_run_report(admin, plan, request)
     guard.approve_change()  # it may wait for the user, so the cluster is read afterwards
     outcome = _cancel(admin, plan, request, timeout_ms)
     return _report(outcome, request, presentation)
+
+
+def _dry_run_report(admin: Admin, plan: ReassignmentPlan, request: CancelRequest) -> Report:
+    moves = {move.topic_partition: move for move in _read_moves(admin, plan)}
+    partitions = _visible_partitions(admin, moves.values(), request)
+    rejections = fencing.predict_rejections(admin, dict.fromkeys(moves), partitions, moves)
+    if rejections:  # the command then ends before the log directories and the throttles
+        changes = render.planned_cancellations((move for tp, move in moves.items() if tp not in rejections), ())
+        return dry_runs.report(changes, render_runs.predicted_rejections("cancel", rejections))
+    changes = render.planned_cancellations(moves.values(), _read_log_dir_moves(admin, plan))
+    return dry_runs.report(changes if request.preserve_throttles else [*changes, "clear the throttles of the plan"])
 
 
 def _read_moves(admin: Admin, plan: ReassignmentPlan) -> list[Reassignment]:
@@ -73,7 +83,7 @@ def _cancel(admin: Admin, plan: ReassignmentPlan, request: CancelRequest, timeou
             cancelled = [move for move in moves if move.topic_partition in partitions]
             outcome = outcome._replace(notes=[*changed_leader_notes(cancelled, plan, recent_entries(cluster.id))])
             if not outcome.rejected:
-                record_cancellation(cluster.id, {target.topic_partition for target in plan.targets})
+                record_cancellation(cluster.id, {target.topic_partition for target in plan.targets}, partitions)
         if outcome.rejected:
             return outcome
         relocating = _read_log_dir_moves(admin, plan)
@@ -92,19 +102,23 @@ def _cancel(admin: Admin, plan: ReassignmentPlan, request: CancelRequest, timeou
 def _checked_cancellations(
     admin: Admin, plan: ReassignmentPlan, request: CancelRequest
 ) -> tuple[list[Reassignment], fencing.CheckedTargets]:
-    """Return the plan's moves and their cancellations. Controllers describe no topics, so their ISRs stay unknown."""
+    """Return the plan's moves and their cancellations."""
     fencing_guard = fencing.FencingGuard(admin)
     while True:
         moves = _read_moves(admin, plan)
         active = {move.topic_partition: move for move in sorted(moves) if move.adding or move.removing}
-        topics = {move.topic for move in moves if move.adding}
-        partitions = _visible_partitions(admin, topics) if topics and not request.controllers else {}
+        partitions = _visible_partitions(admin, moves, request)
         if (checked := fencing_guard.check(dict.fromkeys(active), partitions, active)) is not None:
             return moves, checked
 
 
-def _visible_partitions(admin: Admin, topics: Collection[str]) -> Mapping[TopicPartition, Partition]:
+def _visible_partitions(
+    admin: Admin, moves: Collection[Reassignment], request: CancelRequest
+) -> Mapping[TopicPartition, Partition]:
     """A cancellation needs no permission for its topics. A list of all topics omits those that the user may not see."""
+    topics = {move.topic for move in moves if move.adding}
+    if not topics or request.controllers:  # controllers describe no topics
+        return {}
     described = if_allowed(lambda: admin.describe_topics(sorted(topics)))
     if isinstance(described, Unknown):
         described = if_allowed(admin.describe_topics)

@@ -71,19 +71,23 @@ def execute(admin: Admin, request: ExecuteRequest, presentation: Presentation) -
     preview = preflight.read_preview(admin, plan.targets, execution.cluster, execution.observed, execution.limits)
     preflight.show_preview("Plan", preview, presentation, throttle=request.throttle, dry_run=request.dry_run)
     _warn_of_other_moves(admin, execution)
+    targets = {target.topic_partition: target.replicas for target in plan.targets}
     if request.dry_run:
-        return _dry_run_report(execution, presentation)
+        rejections = fencing.predict_rejections(admin, targets, execution.observed.partitions, execution.observed.moves)
+        return _dry_run_report(execution, rejections, presentation)
     if was_prompted := _confirm(preview, request):
         execution = _unchanged(execution, _prepare(admin, plan, limits, request, presentation))
     fencing_guard = fencing.FencingGuard(admin)
-    targets = {target.topic_partition: target.replicas for target in plan.targets}
     while (checked := fencing_guard.check(targets, execution.observed.partitions, execution.observed.moves)) is None:
         fresh = _prepare(admin, plan, limits, request, presentation)
         execution = _unchanged(execution, fresh) if was_prompted else fresh
     if presentation.is_text and not presentation.is_terminal_view:
         # Scripts save this for a rollback, so it must be out before anything changes.
         print_result(render.before(execution.current), nl=False)
-    outcome = _start(admin, execution, checked, request, timeout_ms) if plan.targets else Outcome()
+    if targets.keys() - checked.rejected:
+        outcome = _start(admin, execution, checked, request, timeout_ms)
+    else:  # nothing can start, so the moves in progress keep their throttles
+        outcome = Outcome(rejected=checked.rejections)
     return _report(execution, preview, outcome, request, presentation)
 
 
@@ -201,9 +205,15 @@ def _withdraw(admin: Admin, plan: ReassignmentPlan, claims: Claims, outcome: Out
     return outcome._replace(entry=None)
 
 
-def _dry_run_report(execution: Execution, presentation: Presentation) -> Report:
+def _dry_run_report(
+    execution: Execution, rejections: Mapping[TopicPartition, BrokerError], presentation: Presentation
+) -> Report:
     replicas = {target.topic_partition: target.replicas for target in execution.current}
-    report = dry_runs.report(render.planned_moves(execution.plan.targets, replicas))
+    targets = execution.plan.targets
+    if rejections:  # the command then ends before the log directories
+        targets = tuple(target._replace(log_dirs=()) for target in targets if target.topic_partition not in rejections)
+    failures = render_runs.predicted_rejections("reassign", rejections)
+    report = dry_runs.report(render.planned_moves(targets, replicas), failures)
     return report._replace(text="") if presentation.is_terminal_view else report
 
 

@@ -9,9 +9,9 @@ from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ReplicaKey
 from kcli.command_line import confirmation, dry_runs, options, suggestions
 from kcli.command_line.callers import Caller
-from kcli.errors import Failure, few_of
+from kcli.errors import BrokerError, Failure, few_of
 from kcli.printing import print_message
-from kcli.reassignments import queries, render
+from kcli.reassignments import fencing, queries, render
 from kcli.reassignments.rules.partition_status import partitions_of, replicas_if_cancelled
 from kcli.reassignments.runs import live_entry, render_runs, stopping
 from kcli.reassignments.runs.decisions.cancellations import below_min_isr_if_cancelled
@@ -41,15 +41,18 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
     moves = stopping.active_moves(admin)
     relocating = log_dir_moves_in_progress(admin)
     half_stopped = stopping.half_stopped_partitions(admin)
+    rejections = _preview_cancellations(admin, moves)
     changes = [f"stop the run {run.id}" for run in runs]
-    changes += render.planned_cancellations(moves, relocating)
+    changes += render.planned_cancellations(
+        (move for move in moves if move.topic_partition not in rejections), relocating
+    )
     changes += [f"restore the order of the replicas of {partition}" for partition in half_stopped]
-    _warn_of_min_isr(admin, moves)
     history = recent_entries(admin.cluster_id())
     if dry_run:
         ends = [f"end the run {entry.id}" for entry in stopping.unfinished_job(history)]
-        return dry_runs.report([*changes, "clear the throttles"] if changes else ends)
-    if not changes:
+        failures = render_runs.predicted_rejections("cancel", rejections)
+        return dry_runs.report([*changes, "clear the throttles"] if changes else ends, failures)
+    if not (changes or rejections):
         lists = dict.fromkeys(("cancelled", "failed", "logDirMoves"), ())
         # The moves of an interrupted run may have ended by themselves.
         cleared = release_entries(admin, history)
@@ -84,11 +87,18 @@ def stop(admin: Admin, dry_run: bool, yes: bool) -> Report:
         return _stop_report(stop, stop.end(admin), moves, relocating)
 
 
-def _warn_of_min_isr(admin: Admin, moves: Collection[Reassignment]) -> None:
-    if topics := sorted({move.topic for move in moves}):
-        partitions = partitions_of(admin.describe_topics(topics))
-        if endangered := below_min_isr_if_cancelled(moves, partitions, queries.min_in_sync_replicas(admin, topics)):
-            print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
+def _preview_cancellations(admin: Admin, moves: Collection[Reassignment]) -> dict[TopicPartition, BrokerError]:
+    """Return the cancellations that would be rejected, and warn if another goes below min.insync.replicas."""
+    if not moves:
+        return {}
+    topics = sorted({move.topic for move in moves})
+    partitions = partitions_of(admin.describe_topics(topics))
+    by_partition = {move.topic_partition: move for move in moves}
+    rejections = fencing.predict_rejections(admin, dict.fromkeys(by_partition), partitions, by_partition)
+    accepted = [move for move in moves if move.topic_partition not in rejections]
+    if endangered := below_min_isr_if_cancelled(accepted, partitions, queries.min_in_sync_replicas(admin, topics)):
+        print_message(f"Warning: {render_runs.below_min_isr(endangered)}")
+    return rejections
 
 
 def _order_notes(reasons: Mapping[TopicPartition, str], history: Entries) -> Iterator[str]:

@@ -134,16 +134,21 @@ def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition])
     return None
 
 
-def record_cancellation(cluster_id: str | None, partitions: Collection[TopicPartition]) -> None:
-    """Record that `--cancel` has stopped the last `--execute`, if these are all of its partitions."""
-    entry = JOURNAL.newest_readable(cluster_id)
-    if (
-        entry
-        and entry.action == "execute"
-        and entry.outcome is None
-        and {target.topic_partition for target in entry.plan} <= {*partitions}
-    ):
-        JOURNAL.complete(entry.id, outcome="stopped")
+def record_cancellation(
+    cluster_id: str | None, partitions: Collection[TopicPartition], cancelled: Collection[TopicPartition] | None = None
+) -> None:
+    """Record that `--cancel` has stopped each `--execute` of a cancelled move, if it has no other partitions.
+
+    partitions  those of the cancelled plan
+    cancelled   those that were still moving; by default, all. A move belongs to the newest entry with its partition
+    """
+    without_entry = {*(partitions if cancelled is None else cancelled)}
+    for entry in recent_entries(cluster_id):
+        planned = {target.topic_partition for target in entry.plan}
+        is_started = entry.action == "execute" and entry.outcome is None
+        if is_started and planned & without_entry and planned.issubset(partitions):
+            JOURNAL.complete(entry.id, outcome="stopped")
+        without_entry -= planned
 
 
 def record_completion(cluster_id: str | None, plan: ReassignmentPlan) -> None:

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import PlanProgress
 from kcli.command_line.unknown import without_java_object
-from kcli.errors import few_of
+from kcli.errors import BrokerError, few_of
 from kcli.reassignments.model import ReplicaMove
 from kcli.reassignments.render import amount_to_copy
 from kcli.reassignments.rules.broker_health import brokers_text
@@ -225,6 +225,12 @@ def not_elected(reasons: Mapping[TopicPartition, str]) -> list[str]:
 
 def failures(reasons: Mapping[TopicPartition, str]) -> tuple[str, ...]:
     return tuple(f"{partitions}: {reason}" for reason, partitions in _by_reason(reasons))
+
+
+def predicted_rejections(verb: str, rejections: Mapping[TopicPartition, BrokerError]) -> tuple[str, ...]:
+    """Return a dry run's lines about the partitions that the command would fail to "cancel" or "reassign"."""
+    reasons = {partition: rejection.message for partition, rejection in rejections.items()}
+    return tuple(f"Cannot {verb} {line}" for line in failures(reasons))
 
 
 def done(partitions: int, elected: int, *, throttles_cleared: bool) -> str:

@@ -43,6 +43,7 @@ class ModelAdmin:
         self.interfere = interfere
         self.rows_read = 0
         self.hides_rates = False  # as before Kafka 2.5.1
+        self.probe_errors = {}  # by broker: what ApiVersions raises, as with a wrong tunnel
 
     def __enter__(self):
         return self
@@ -61,6 +62,8 @@ class ModelAdmin:
 
     def describe_features(self):
         features = World().describe_features()
+        if not self.cluster.reports_features:
+            return features._replace(features=())
         if self.cluster.has_cordons:
             return features
         older = [
@@ -73,6 +76,8 @@ class ModelAdmin:
         return result_of_each(nodes, self._features_of)
 
     def _features_of(self, broker):
+        if broker in self.probe_errors:
+            raise self.probe_errors[broker]
         self._check_alive(broker)
         return self.describe_features()
 

@@ -67,6 +67,7 @@ class ModelCluster:
     def __init__(self):
         self.now_s = 0
         self.has_cordons = True
+        self.reports_features = True  # without them, clients assume ZooKeeper
         self.disks = defaultdict(list)
         self.alive = set()  # as the controller sees it
         self.crashed = {}  # the brokers that only look alive, with the time at which each is fenced

@@ -1,4 +1,7 @@
-"""Commands between the crash of a broker and its fencing, when the controller still counts on that broker."""
+"""Commands between the crash of a broker and its fencing, when the controller still counts on that broker.
+
+These tests show how commands use the guard. `every_state` checks the decisions of the guard itself.
+"""
 
 import json
 import signal
@@ -6,7 +9,7 @@ from unittest import mock
 
 import pytest
 
-from kcli.errors import BrokerError
+from kcli.errors import BrokerError, ClusterChanged, ConfigurationError, WrongRule
 from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, MIN_ISR, SESSION_S
 from tests.campaigns.reassignments.stories import MAX_SECONDS, options, plan
@@ -96,12 +99,61 @@ def test_a_cancellation_keeps_the_only_live_replica(story, reassign, half_moved,
     assert (code, story.replicas("t"), errors.count(WAITING)) == (1, [(0, 1, 2)], 1)
 
 
-@pytest.mark.parametrize("line", CANCELLATIONS)
-def test_that_cancellation_is_never_sent_because_not_every_controller_rejects_it(story, reassign, half_moved, line):
+@pytest.mark.parametrize("line", ["cancel plan.json", "stop", "rollback", "apply plan.json --force"])
+def test_a_dry_run_predicts_that_no_cancellation_is_sent_while_the_original_catches_up(
+    story, reassign, half_moved, save_plan, tmp_path, line
+):
     half_moved(2)
     story.cluster.kill_broker(2)
+    story.cluster.start_broker(2, has_lost_logs=True)
+    save_plan([3])
     story.requests.clear()
-    assert (reassign(line)[0], story.sent("alter_partition_reassignments")) == (1, [])
+    configs = story.configs()
+    output, errors, code = run(["reassign", *line.split(), "--dry-run"], story.ann.admin, tmp_path)
+    assert (code, "t-0" in output, "Cannot cancel t-0: Unable to revert" in errors) == (1, False, True)
+    assert (reassign(f"{line} --yes")[0], story.sent("alter_partition_reassignments")) == (1, [])
+    assert story.configs() == configs
+
+
+@pytest.mark.parametrize(
+    ("has_zookeeper", "target", "is_rejected"), [(True, [1], True), (True, [0, 3], False), (False, [1], False)]
+)
+def test_with_zookeeper_a_second_plan_must_keep_an_in_sync_replica(
+    story, reassign, half_moved, save_plan, has_zookeeper, target, is_rejected
+):
+    half_moved(2)
+    story.cluster.kill_broker(2)
+    story.cluster.reports_features = not has_zookeeper
+    save_plan(target)
+    story.requests.clear()
+    line = "execute plan.json --additional --throttle 5MB"
+    predicted_code, errors = reassign(f"{line} --dry-run")
+    assert ("Cannot reassign t-0" in errors) == is_rejected
+    assert reassign(f"{line} --yes")[0] == predicted_code == int(is_rejected)
+    changes = [*story.sent("incremental_alter_configs"), *story.sent("alter_partition_reassignments")]
+    assert (changes == []) == is_rejected
+
+
+@pytest.mark.parametrize(
+    ("error", "result"),
+    [
+        (WrongRule("The tunnel leads to another broker"), (0, True, [(2, 3)])),
+        (ConfigurationError("The certificate has another name"), (0, True, [(2, 3)])),
+        (ClusterChanged("host2:9092", "model", "other"), (1, False, [(0, 1, 2, 3)])),
+    ],
+)
+def test_a_misconfigured_route_only_delays_a_cancellation_unless_it_leads_to_another_cluster(
+    story, reassign, half_moved, error, result
+):
+    def fail_for_configs(name, arguments, is_done):
+        if name == "describe_configs":
+            raise error
+
+    half_moved(3, 2)
+    story.ann.admin.probe_errors[2] = error
+    story.ann.admin.interfere = fail_for_configs
+    code, errors = reassign(CANCELLATIONS[0])
+    assert (code, WARNING in errors, story.replicas("t")) == result
 
 
 def test_stop_warns_of_min_insync_replicas_after_the_fencing(story, reassign, half_moved):
@@ -255,3 +307,31 @@ def test_a_demotion_fails_if_its_topic_is_replaced_just_before_the_election(stor
     story.ann.apply(plan(t=[(2, 0)])._replace(demoted=(0,)), options())
     story.ann.admin.interfere = replace_topic_once_it_is_seen_reordered
     assert (story.finish(story.ann).data["outcome"], story.cluster.topics["t"][0].leader) == ("failed", 0)
+
+
+def test_a_demotion_fails_if_its_election_reaches_a_recreated_topic(story):
+    def recreate_topic(name, arguments, is_done):
+        if name == "elect_leaders" and not is_done:
+            story.cluster.delete_topic("t")
+            story.topic("t", (0, 2))
+
+    story.topic("t", (0, 2))
+    story.ann.apply(plan(t=[(2, 0)])._replace(demoted=(0,)), options())
+    story.ann.admin.interfere = recreate_topic
+    assert (story.finish(story.ann).data["outcome"], story.cluster.topics["t"][0].leader) == ("failed", 0)
+
+
+@pytest.mark.parametrize(("is_back", "leaders"), [(True, [0, 1, 2, 2]), (False, [0, 1, 1, 1])])
+def test_the_end_of_a_demotion_returns_or_lists_the_leaderships_of_a_broker_that_was_down(
+    story, reassign, tmp_path, is_back, leaders
+):
+    story.topic("t", (0, 1, 2), (1, 2, 0), (2, 0, 1), (2, 1, 0))
+    story.cluster.kill_broker(2)
+    assert reassign("demote 0 --yes")[0] == 0
+    if is_back:
+        story.cluster.start_broker(2)
+    preview, _, _ = run(["reassign", "demote", "0", "--end"], story.ann.admin, tmp_path)
+    assert ("because it is not in sync: t-2, t-3." in " ".join(preview.split())) != is_back
+    assert reassign("demote 0 --end --yes")[0] == 0
+    assert [replicas[0] for replicas in story.replicas("t")] == leaders
+    assert [partition.leader for partition in story.cluster.topics["t"]] == leaders

@@ -1,9 +1,13 @@
 """`kcli reassign stop` when it only has to restore the replica order that an earlier cancellation changed."""
 
+import json
+import re
+
 import pytest
 
 from kcli.reassignments.runs import stopping
 from tests.campaigns.reassignments.stories import options, plan
+from tests.support.fake_admin.world import run
 
 
 @pytest.fixture
@@ -45,3 +49,19 @@ def test_a_partition_of_a_deleted_topic_is_not_reported_as_restored(story, half_
     story.cluster.delete_topic("t")
     story.finish(story.ann)
     assert stop.reordered == set()
+
+
+def test_cancel_stops_the_history_entry_of_its_plan_even_if_that_is_not_the_newest(story, tmp_path):
+    def reassign(*words):
+        output, errors, code = run(["reassign", *words], story.ann.admin, tmp_path)
+        assert code == 0, errors
+        return output
+
+    for topic in ("a", "b"):
+        story.topic(topic, (0,))
+        partitions = [{"topic": topic, "partition": 0, "replicas": [1]}]
+        (tmp_path / f"{topic}.json").write_text(json.dumps({"version": 1, "partitions": partitions}))
+        reassign("execute", f"{topic}.json", "--additional")
+    reassign("cancel", "a.json")
+    history = reassign("history")
+    assert dict(re.findall(r"([ab]-0).*(started|cancelled)", history)) == {"a-0": "cancelled", "b-0": "started"}

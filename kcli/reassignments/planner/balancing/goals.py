@@ -115,7 +115,7 @@ class Load:
         self.prices = [price * factor for price in self.prices]
 
     def lower_free_load(self, ratio: float) -> None:
-        """Let a load cost something from this ratio on, unless it already does."""
+        """Make the search penalize loads above `ratio` times a broker's fair share. A lower threshold stays."""
         step = max(0, self._free - ratio)
         self._free -= step
         self.excess = [excess + step * scale for excess, scale in zip(self.excess, self.scales, strict=True)]
