@@ -30,6 +30,7 @@ VERSIONS = {
     ApiKey.HEARTBEAT: (1, 4),
     ApiKey.LEAVE_GROUP: (1, 5),
     ApiKey.SYNC_GROUP: (1, 5),
+    ApiKey.DESCRIBE_GROUPS: (1, 5),
     ApiKey.CONSUMER_GROUP_HEARTBEAT: (0, 0),  # version 1 adds regular expressions
     ApiKey.SHARE_GROUP_HEARTBEAT: (1, 1),
     ApiKey.SHARE_FETCH: (1, 2),
@@ -52,6 +53,7 @@ THROTTLED_FROM = {
     ApiKey.HEARTBEAT: 2,
     ApiKey.LEAVE_GROUP: 2,
     ApiKey.SYNC_GROUP: 2,
+    ApiKey.DESCRIBE_GROUPS: 2,
     ApiKey.INIT_PRODUCER_ID: 1,
     ApiKey.ADD_PARTITIONS_TO_TXN: 1,
     ApiKey.END_TXN: 1,
