@@ -7,7 +7,7 @@ from kcli.client.model.nodes import LocalNode
 from kcli.cluster.node_configs import connect_host
 from kcli.errors import Failure
 
-ADVICE = "For example: kcli cluster partition 0,1 2,3"
+ADVICE = "Write each side as a list of node ids, such as 0,1 2,3."
 
 
 def parse_sides(words: Sequence[str], nodes: Collection[int]) -> tuple[tuple[int, ...], ...]:

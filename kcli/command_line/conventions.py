@@ -85,25 +85,14 @@ LATER_OPTIONS = {
 
 
 class Hint:
-    """Advice with commands that connect to a cluster. `suggestions.hint_text` adds the user's options to them.
+    """Advice with a command that only reads. `suggestions.hint_text` adds the user's cluster options to it.
 
-    sentence    has {} in the place of each command
-    commands    the words after `kcli`, as they are shown. {} is the value that was typed after the rejected word
-    default     stands for that value if there is none
-    with_value  the hint to show instead if there is one
-    by_action   the hints to show instead if the line has one of these actions
+    Advice for a change is a plain string that names the words to write instead, so that the user keeps all options.
+
+    sentence  has {} in the place of the command: at its end, or before a pipe
+    command   the words after `kcli`, as they are shown
     """
 
-    def __init__(
-        self,
-        sentence: str,
-        *commands: str,
-        default: str = "",
-        with_value: "Hint | None" = None,
-        by_action: "dict[str, Hint] | None" = None,
-    ) -> None:
+    def __init__(self, sentence: str, command: str) -> None:
         self.sentence = sentence
-        self.commands = commands
-        self.default = default
-        self.with_value = with_value
-        self.by_action = by_action or {}
+        self.command = command

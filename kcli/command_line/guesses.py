@@ -1,7 +1,7 @@
 """Translates what users may guess, or know from kcat, kcl, kafkactl or rpk, into kcli's own commands and options.
 
 A guess applies only where the line would otherwise be rejected. It is accepted if its meaning is clear. If not, or if
-it would delete something, the error suggests the right line (see `hints`). Help and completion offer only kcli's own
+it would delete something, the error names the right words (see `hints`). Help and completion offer only kcli's own
 spellings. Prefer a new hint to a new translation.
 
 In a translation, {} or {0} is a value as it was typed, and {:TYPE} a value that one of VALUE_TYPES converts.

@@ -60,11 +60,11 @@ UNSUPPORTED: dict[str, tuple[str, str | Hint]] = {
     ),
     "preferred-replica-election": (
         "kafka-preferred-replica-election.sh was removed in Kafka 3.0",
-        Hint("Run: {}", "leader-election preferred"),
+        "Write 'leader-election preferred' instead.",
     ),
     "replay-log-producer": (
         "kafka-replay-log-producer.sh was removed in Kafka 2.0",
-        Hint("Run: {} | {}", "consume FROM --from-beginning", "produce TO"),
+        "To copy records to another topic, see kcli copy --help.",
     ),
     "simple-consumer-shell": (
         "kafka-simple-consumer-shell.sh was removed in Kafka 2.0",
@@ -221,4 +221,4 @@ def explain_unsupported_script(typed: str, name: str) -> tuple[str, str | Hint] 
         return UNSUPPORTED[name]
     if not windows:
         return None
-    return f"{windows[0]} is a script for Windows", Hint("Run: {}", name) if name in TOOLS else "See kcli --help."
+    return f"{windows[0]} is a script for Windows", f"Write '{name}' instead." if name in TOOLS else "See kcli --help."

@@ -5,8 +5,6 @@ Kafka 4.4 rejects most of them with "not a recognized option" or "could not find
 
 from collections.abc import Container
 
-from kcli.command_line.conventions import Hint
-
 # Old options with their current names; a tool has one of the current names.
 RENAMED = {
     "admin.config": ("command-config",),
@@ -33,7 +31,7 @@ _ONE_PRODUCER = "There is only one producer implementation now. Omit the option.
 _NO_EFFECT = "Kafka removed this option without a replacement. Omit it."
 _NO_ZOOKEEPER = "Kafka 4.0 removed ZooKeeper. Specify the brokers instead: --bootstrap-server HOST:PORT."
 _CONFIG = "It is now a client config: --command-property {}"
-REMOVED: dict[str, str | Hint] = {
+REMOVED = {
     "authorizer": "The brokers' authorizer is always used. Omit the option.",
     "authorizer-properties": _NO_ZOOKEEPER,
     "batch-size": _CONFIG.format("batch.size=BYTES"),
@@ -41,7 +39,7 @@ REMOVED: dict[str, str | Hint] = {
     "compression-codec": _CONFIG.format("compression.type=CODEC"),
     "controllers": "Metadata is now read from files: --directory DIR",
     "csv-reporter-enabled": _NO_EFFECT,
-    "delete-consumer-offsets": Hint("Run: {}", "consumer-groups delete-offsets GROUP -t TOPIC"),
+    "delete-consumer-offsets": "Omit the option, and first delete the offsets with 'consumer-groups delete-offsets'.",
     "disable-rack-aware": "Racks are always used. To assign replicas manually: --replica-assignment",
     "force": _NO_EFFECT,
     "initial-message-id": "Records are numbered with --payload-monotonic now.",

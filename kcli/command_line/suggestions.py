@@ -9,7 +9,7 @@ import re
 from collections.abc import Sequence
 
 from kcli.client.connection import Connection
-from kcli.client.connection.properties import has_secret, hide_secrets, hide_url_passwords, is_password
+from kcli.client.connection.properties import hide_secrets, hide_url_passwords, is_password
 from kcli.command_line import invocation
 from kcli.command_line.conventions import Hint
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
@@ -18,6 +18,7 @@ from kcli.system.support import NotOnWindows
 
 # A program that runs kcli with private files sets this variable to the options by which its user knows the cluster.
 SHOWN_OPTIONS = "KCLI_SHOWN_CLUSTER_OPTIONS"
+_ADDRESS_OPTION = r"--(bootstrap|proxy|connect-to|command-property\s+(bootstrap|kcli)\.)"
 
 
 def cluster_options(*, private: bool = False) -> tuple[str, ...]:
@@ -68,23 +69,13 @@ def suggest_command(*words: str, is_dry_run: bool = False) -> str:
     return advice_line(words, _typed_cluster(), is_dry_run=is_dry_run)
 
 
-def hint_text(hint: str | Hint | None, value: str = "") -> str:
-    """Return a hint as advice; empty for None. `value` is what was typed after the rejected word.
-
-    Its commands target the user's cluster. For a rejected line, they also keep --dry-run, topics and partitions.
-    """
+def hint_text(hint: str | Hint | None) -> str:
+    """Return a hint as advice, with a command that targets the user's cluster; empty for None."""
     if not isinstance(hint, Hint):
         return hint or ""
-    from kcli.command_line import advice_lines, rejected_lines
+    from kcli.command_line.advice_lines import filled_hint
 
-    call = invocation.current()
-    rejected_words = call.words if call.cluster_options is None else ()
-    if actions := [action for action in hint.by_action if {action, f"--{action}"} & {*rejected_words}]:
-        hint = hint.by_action[actions[0]]
-    if (value.startswith("-") and value != "-") or has_secret(value) or rejected_lines.looks_like_cluster(value):
-        value = ""
-    value = value or rejected_lines.value_of(rejected_words, "--reassignment-json-file") or ""
-    return advice_lines.filled_hint(hint, value, _typed_cluster(), rejected_words)
+    return filled_hint(hint, _typed_cluster())
 
 
 def _typed_cluster() -> tuple[str, ...]:
@@ -147,6 +138,9 @@ def is_temporary(value: str) -> bool:
 
 def _without_secret(option: str, value: str) -> tuple[str, str]:
     """Replace a secret config with a file that does not exist, so that the command fails before it connects."""
+    if re.match(_ADDRESS_OPTION, f"{option} {value}"):
+        # Elsewhere, ann:secret@host needs a scheme or a port to differ from a principal such as User:ann@REALM.
+        value = re.sub(r"(?s):(?!//).*@", ":...@", value)
     shown_value = hide_url_passwords(value)
     if option != "--command-property" or hide_secrets(value) == shown_value:
         return option, shown_value

@@ -19,7 +19,7 @@ EXAMPLES = """
     kcli undo
     kcli undo 20261222-101500
 """
-SEE_HISTORY = Hint("See '{}'.", "history")
+SEE_HISTORY = Hint("See: {}", "history")
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
@@ -33,7 +33,7 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     """
     with options.open_admin(connection) as admin:
         cluster_id = admin.cluster_id()
-    change = _last_change(cluster_id) if entry is None else _change_with_id(entry, cluster_id, dry_run=dry_run)
+    change = _last_change(cluster_id) if entry is None else _change_with_id(entry, cluster_id)
     if entry is None and change_history.is_finished_undo(change.entry) and _explain_undone(change):
         return Report(change_history.NOTHING_CHANGED, {"tool": None, "id": None, "result": None})
     print_message(f"Change {change.id}, by kcli {change.tool}: {change.summary}")
@@ -56,7 +56,7 @@ def _last_change(cluster_id: str | None) -> ToolChange:
     raise Failure(f"The journal has no change for cluster {cluster_id}", suggestions.hint_text(SEE_HISTORY))
 
 
-def _change_with_id(entry_id: str, cluster_id: str | None, *, dry_run: bool) -> ToolChange:
+def _change_with_id(entry_id: str, cluster_id: str | None) -> ToolChange:
     """Return the journal entry `entry_id`, preferring an entry recorded for `cluster_id`. Raises Failure.
 
     The command that undoes the entry rejects an entry of another cluster.
@@ -67,10 +67,8 @@ def _change_with_id(entry_id: str, cluster_id: str | None, *, dry_run: bool) -> 
         raise Failure(f"The journal has no change {entry_id}", suggestions.hint_text(SEE_HISTORY))
     # In earlier releases, changes that different tools made in the same second could have the same id.
     if changes[1:]:
-        lines = [
-            f"  {suggestions.suggest_command(change.tool, UNDO, entry_id, is_dry_run=dry_run)}" for change in changes
-        ]
-        raise Failure(f"Several commands have a change with id {entry_id}", "\n".join(["Choose one:", *lines]))
+        tools = " or ".join(f"'{change.tool}'" for change in changes)
+        raise Failure(f"Several commands have a change with id {entry_id}", f"Write {tools} before '{UNDO}'.")
     return changes[0]
 
 

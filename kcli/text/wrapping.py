@@ -7,7 +7,6 @@ from kcli.system.shell import SHELL
 
 SHELL_WORD = re.compile(SHELL.word_pattern)
 FINAL_COMMAND = re.compile(rf"(?<=[:.|]) ((?:{SHELL.command_pattern}).*[^.?])$")
-QUOTED_COMMAND = re.compile(r"'kcli .*'\?$")
 CONTINUED = SHELL.continuation
 
 
@@ -23,13 +22,13 @@ def wrap_notice(text: str, columns: int) -> str:
 
     A kcli command that ends a long line moves to separate lines, so that the command can be pasted.
 
-    Rows of tables stay as they are. So does "Did you mean 'kcli ...'?", whose first half would be another command.
+    Rows of tables stay as they are.
     """
     lines = []
     for line in text.split("\n"):
         content = line.lstrip(" ")
         indent = line.removesuffix(content)
-        if len(line) <= columns or "  " in content or "\t" in content or QUOTED_COMMAND.search(line):
+        if len(line) <= columns or "  " in content or "\t" in content:
             lines.append(line)
         elif content.startswith("kcli ") and not content.endswith((".", "?")):
             lines += wrap_command(content, columns, indent)

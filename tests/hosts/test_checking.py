@@ -87,7 +87,7 @@ def test_hosts_up_resumes_after_a_full_disk(hosts: Network) -> None:
         assert re.search(
             r"^h3: .*no space left on the disk that is mounted at /var/lib/kafka/program$", result.stderr, re.MULTILINE
         )
-        assert result.stderr.endswith("\nTo resume: kcli hosts up\n")
+        assert result.stderr.endswith("\nTo resume, repeat the command.\n")
         assert h3.run("pgrep -f [k]cli_server").returncode == 1
     finally:
         h3.sh("umount /var/lib/kafka/program")

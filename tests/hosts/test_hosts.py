@@ -170,7 +170,7 @@ def test_hosts_up_resumes_after_ctrl_c_at_any_step(tmp_path: Path) -> None:
             "pgrep -f [k]eeper.py",
         ):
             stderr = admin.interrupted("kcli hosts up --yes", lambda step=step: h1.run(step).returncode == 0)
-            assert not stderr or stderr.endswith("Interrupted.\nTo resume: kcli hosts up\n")  # empty: no change yet
+            assert not stderr or stderr.endswith("Interrupted.\nTo resume, repeat the command.\n")  # empty: unchanged
         admin.sh("kcli hosts up --yes")
         assert states(admin) == {"h1": "running"}
         h1.sh("/var/lib/kafka/kcli server-stop; rm -r /var/lib/kafka/data; mkdir /var/lib/kafka/data")

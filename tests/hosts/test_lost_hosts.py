@@ -41,7 +41,7 @@ def test_a_lost_controller_is_replaced_by_a_new_host(tmp_path: Path) -> None:
         rejected = admin.run("kcli hosts remove h3 --yes")
         assert rejected.stderr == (
             "h3 is unreachable, and no other host has all records of single-2.\nBring it back or, if it is "
-            "permanently lost, accept the data loss: kcli hosts remove h3 --accept-data-loss\n"
+            "permanently lost, add --accept-data-loss.\n"
         )
         assert "single-2 are lost: these" in admin.sh("kcli hosts remove h3 --accept-data-loss --yes")
 

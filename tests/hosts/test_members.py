@@ -23,7 +23,7 @@ def test_hosts_are_added_and_removed_without_losing_records(tmp_path: Path) -> N
             stderr = admin.interrupted(
                 "kcli hosts add h4 --yes", lambda step=step: hosts["h4"].run(step).returncode == 0
             )
-            assert stderr.endswith("Interrupted.\nTo resume: kcli hosts add h4\n")
+            assert stderr.endswith("Interrupted.\nTo resume, repeat the command.\n")
         assert "kcli reassign balance" in admin.sh("kcli hosts add h4 --yes")
         assert states(admin) == dict.fromkeys(["h1", "h2", "h3", "h4"], "running")
 
@@ -37,7 +37,7 @@ def test_hosts_are_added_and_removed_without_losing_records(tmp_path: Path) -> N
             lambda: 4 in voters(admin, "h1:9092,h3:9092"),
         ):
             stderr = admin.interrupted("kcli hosts remove h2 --yes", step)
-            assert not stderr or stderr.endswith("Interrupted.\nTo resume: kcli hosts remove h2\n")
+            assert not stderr or stderr.endswith("Interrupted.\nTo resume, repeat the command.\n")
         assert "On its disks remain: /var/lib/kafka" in admin.sh("kcli hosts remove h2 --yes")
         assert states(admin) == dict.fromkeys(["h1", "h3", "h4"], "running")
         assert voters(admin, "h1:9092") == {1, 3, 4}

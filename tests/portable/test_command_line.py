@@ -78,7 +78,7 @@ def test_single_backslashes_in_properties_are_explained(kcli):
 
 @only_windows
 def test_advice_is_for_powershell(kcli, name):
-    assert f'Get-Content -LiteralPath "a `$b.txt" | kcli produce {name}' in kcli.error(f"produce {name}", "a $b.txt")
+    assert 'Get-Content -LiteralPath "a `$b.txt" |' in kcli.error(f"produce {name}", "a $b.txt")
     assert b"Get-Content orders.txt | kcli produce" in kcli("produce --help")
     assert "cluster up" not in kcli.error("up")
     kcli.environment["KCLI_READ_ONLY"] = "1"

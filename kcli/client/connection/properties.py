@@ -31,7 +31,6 @@ _TOKEN = r"[\w.](?:token|license|credentials|assertion)|oauthbearer\.config"
 _KEY = r"(?<!parse)(?<!print)(?<!partition)(?<!message)(?<!record)[._]key|(?:api|access|private)-?key|key\.pem"
 _SECRET = f"(?:{_PASSWORD}|{_TOKEN}|{_KEY})"
 _PRIVATE_KEY = "PRIVATE KEY-----"
-_SECRET_OPTION = r"(?is)--?(?:[\w.-]*[.-])?(?:hmac|token|pass|passwd|pwd)(?:=.*)?"
 # Users also separate a name from its value as in a properties file, with a colon or a space. A port is no secret.
 _BEFORE_SECRET = rf"""(?isx)(.*?(?:{_SECRET}\s*(?:=|:(?!\d{{1,5}}(?:[,/=]|$)))|password:|{re.escape(_PRIVATE_KEY)})
     |(?=\w+\.)[\w.]*?{_SECRET}\s
@@ -178,12 +177,6 @@ def hide_secrets(word: str) -> str:
 def has_secret(word: str) -> bool:
     """Whether advice must not repeat an argument. Masked and then pasted, it would set the secret to the mask."""
     return hide_secrets(word) != word
-
-
-def is_secret_option(word: str) -> bool:
-    """Whether an argument is an option, of kcli or of another tool, whose value is a secret: --hmac, --api-key."""
-    name = word.partition("=")[0].lstrip("-").replace("-", ".")
-    return word.startswith("-") and (is_secret(name) or bool(re.fullmatch(_SECRET_OPTION, word)))
 
 
 def parse_addresses(text: str, config: str = "bootstrap.servers") -> tuple[Address, ...]:

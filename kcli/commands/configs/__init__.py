@@ -13,7 +13,6 @@ from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
 from kcli.command_line import options
-from kcli.command_line.conventions import Hint
 from kcli.command_line.options import GivenOptions
 from kcli.commands.configs import plan
 from kcli.commands.configs.entities import AlterRequest, ConfigEntities, DescribeRequest
@@ -69,9 +68,9 @@ SPELLINGS = options.Spellings(
         "--retention": "--add-config=retention.ms={:retention}",
     },
     hints={
-        "unset": Hint("Run: {}", "configs alter TOPIC --delete-config NAME"),
+        "unset": "Write 'alter' instead, with --delete-config NAME.",
         # `topics alter --config` leads here.
-        "--partitions": Hint("Add partitions in a separate command: {}", "topics alter TOPIC --partitions N"),
+        "--partitions": "Add partitions in a separate command: 'topics alter' with --partitions, and without configs.",
     },
 )
 

@@ -14,9 +14,7 @@ from collections.abc import Sequence
 import click
 
 from kcli.command_line import options
-from kcli.command_line.conventions import Hint
 from kcli.command_line.options import INT, LONG, GivenOptions
-from kcli.command_line.suggestions import hint_text
 from kcli.commands.console_producer import produce
 from kcli.commands.console_producer.request import (
     KAFKA_RETRIES,
@@ -81,7 +79,7 @@ def check_options(given: GivenOptions) -> None:
 
 
 def _explain_values(words: Sequence[str]) -> str:
-    topic, *values = words
+    values = words[1:]
     if not all(os.path.isfile(value) or value.endswith(FILE_ENDINGS) for value in values):
         return f"To send a record: --value {SHELL.quote(' '.join(values))}"
     # A JSON document may be indented, and so have several lines.
@@ -89,8 +87,7 @@ def _explain_values(words: Sequence[str]) -> str:
     unit = "JSON document" if is_json else "line"
     reader = f"jq -c . {' '.join(map(SHELL.quote, values))}" if is_json else SHELL.print_files(values)
     whole_file = "" if values[1:] else f"\nFor the whole file as one record: --file {SHELL.quote(values[0])}"
-    produce = hint_text(Hint("{}", "produce {}", default="TOPIC"), topic)
-    return f"For one record per {unit}: {reader} | {produce}{whole_file}"
+    return f"For one record per {unit}, omit the file name, and begin the line with: {reader} |{whole_file}"
 
 
 @click.command(

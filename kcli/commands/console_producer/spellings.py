@@ -1,9 +1,7 @@
 """The options and words of other programs and earlier releases that `kcli console-producer` accepts or explains."""
 
-from kcli.command_line.conventions import Hint
 from kcli.command_line.declaration import Spellings
 from kcli.command_line.guesses import KEY_SEPARATORS
-from kcli.system.shell import SHELL
 
 _PARSE_KEY = "--reader-property=parse.key=true"
 
@@ -24,11 +22,7 @@ SPELLINGS = Spellings(
     hints={
         **dict.fromkeys(
             ("-f", "-l", "--from-file"),
-            Hint(
-                f"For one record per line: {SHELL.produce_from('FILE', '{}')}. "
-                "For the whole file as one record: --file FILE.",
-                "produce TOPIC",
-            ),
+            "For one record per line, pipe the file into the command. For the whole file as one record: --file FILE",
         ),
         **dict.fromkeys(("-r", "--throughput", "--limit-rate"), "To limit the records per second: --rate N"),
         "--timestamp": 'Set the timestamp with --input json: {"timestamp": 1769860800000, "value": "a"}',

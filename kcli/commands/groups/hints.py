@@ -6,10 +6,7 @@ EXPORT = Hint(
     "To print a consumer group's offsets as CSV: {}",
     "consumer-groups reset-offsets GROUP --all-topics --to-current --export --dry-run",
 )
-IMPORT = Hint(
-    "To preview offsets from a CSV file: {}\nTo commit them, replace --dry-run with --execute.",
-    "consumer-groups reset-offsets GROUP --from-file FILE --dry-run",
-)
-COPY = Hint("To give group TO the offsets of group FROM: {}", "consumer-groups copy FROM TO")
-DELETE_OFFSETS = Hint("To delete only its offsets in one topic: {}", "consumer-groups delete-offsets GROUP -t TOPIC")
+IMPORT = "Begin with 'consumer-groups reset-offsets' instead, and use --from-file FILE with --dry-run or --execute."
+COPY = "To give group TO the offsets of group FROM, begin with 'consumer-groups copy FROM TO' instead."
+DELETE_OFFSETS = "To delete only its offsets in one topic, begin with 'consumer-groups delete-offsets' instead."
 BACKLOG = Hint("To read a group's backlog without joining or moving it: {}", "consume --unread-by GROUP")

@@ -6,7 +6,6 @@ import click
 
 from kcli.cluster import node_configs
 from kcli.command_line import argparse4j, options
-from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
@@ -59,9 +58,8 @@ def add(
         if changes:
             confirm(changes.text, yes=yes)
         description.write()
-        command = suggest_command("hosts", "add", *names)
-        with resumable(command):
-            failures = apply_changes.apply(sessions, changes, timeout_s, command)
+        with resumable():
+            failures = apply_changes.apply(sessions, changes, timeout_s)
         bootstrap = node_configs.bootstrap_servers(sessions.cluster.nodes)
     balance = shell_commands.line(["reassign", "balance", "--execute", "--bootstrap-server", bootstrap])
     return Report(f"In the cluster: {few_of(names)}.\nTo give them partitions: {balance}\n", changes.data, failures)

@@ -17,6 +17,7 @@ from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import render, voter_changes
 from kcli.commands.hosts.cluster_client import connection, query_unknown_brokers
+from kcli.commands.hosts.confirmation import RESUME_ADVICE
 from kcli.commands.hosts.model import (
     KAFKA,
     RESTART,
@@ -194,10 +195,9 @@ def _choose_programs(
     return names, ()
 
 
-def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: str) -> tuple[str, ...]:
+def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int) -> tuple[str, ...]:
     """Make the changes, and wait until the cluster is healthy. Returns what the user still has to do.
 
-    command  the command that resumes the work after a failure
     Raises Failure: a host fails; the others have been changed.
     """
     cluster = sessions.cluster
@@ -207,7 +207,7 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int, command: 
     hosts = [host for host in cluster.hosts if host.name not in changes.silent]
     nodes = [member.node for host in hosts for member in host.members]
     to_change = [host for host in hosts if by_host.get(host.name)]
-    _raise_failures(_prepare_all(sessions, changes, to_change), f"To resume: {command}")
+    _raise_failures(_prepare_all(sessions, changes, to_change), RESUME_ADVICE)
     to_start = [host for host in to_change if START in by_host[host.name].serve]
     _raise_failures(
         serve(sessions, to_start, ["start"], changes.states), f"See: {suggest_command('hosts', 'logs', 'HOST')}"

@@ -11,6 +11,7 @@ from kcli.commands.hosts.description_file import file_option
 from kcli.errors import INTERRUPTED, Failure
 from kcli.printing import print_message
 
+RESUME_ADVICE = "To resume, repeat the command."
 OPTIONS = (
     options.dry_run,
     options.yes,
@@ -37,11 +38,11 @@ def confirm(text: str, *, yes: bool) -> None:
 
 
 @contextlib.contextmanager
-def resumable(command: str) -> Iterator[None]:
-    """Turn a Ctrl-C in the block into a Failure that tells the user to run `command` to resume."""
+def resumable(advice: str = RESUME_ADVICE) -> Iterator[None]:
+    """Turn a Ctrl-C in the block into a Failure with `advice` on how to resume."""
     try:
         yield
     except (KeyboardInterrupt, Failure) as error:
         if isinstance(error, Failure) and error.exit_code != INTERRUPTED:
             raise
-        raise Failure("Interrupted.", f"To resume: {command}", INTERRUPTED) from None
+        raise Failure("Interrupted.", advice, INTERRUPTED) from None

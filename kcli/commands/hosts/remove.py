@@ -8,7 +8,6 @@ from kcli.client import admin as admin_client
 from kcli.client.model import Topic
 from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
-from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import apply_changes, render
 from kcli.commands.hosts.cluster_client import connection
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
@@ -67,9 +66,8 @@ def remove(name: str, accept_data_loss: bool, dry_run: bool, yes: bool, timeout_
         if dry_run:
             return Report(text, changes.data)
         confirm(text, yes=yes)
-        command = suggest_command("hosts", "remove", name)
-        with resumable(command):
-            failures = apply_changes.apply(sessions, changes, timeout_s, command)
+        with resumable():
+            failures = apply_changes.apply(sessions, changes, timeout_s)
             if states:
                 _lift_cordons(sessions.cluster, host)
                 _retire(sessions, host, states[name])
@@ -102,8 +100,7 @@ def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_dat
     if names and not accept_data_loss:
         raise Failure(
             f"{host.name} is unreachable, and no other host has all records of {few_of(names)}.",
-            "Bring it back or, if it is permanently lost, accept the data loss:",
-            command=("hosts", "remove", host.name, "--accept-data-loss"),
+            "Bring it back or, if it is permanently lost, add --accept-data-loss.",
         )
     return only_there
 

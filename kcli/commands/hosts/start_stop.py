@@ -163,7 +163,7 @@ def restart(names: Sequence[str], rolling: bool, dry_run: bool, yes: bool, timeo
             return dry_runs.report(["stop all nodes at once, and start them again"])
         consequence = "This restarts all nodes at once, and takes the cluster offline until they are back."
         require_confirmation([consequence], "Restart them?", yes=yes)
-        with resumable(suggest_command("hosts", "start")):
+        with resumable(f"To resume: {suggest_command('hosts', 'start')}"):
             _, failures = parallel.split_failures(_stop(sessions, hosts, states))
             started = serve(sessions, hosts, ["start"], states)
         return report_results({**started, **failures}, "restarted")

@@ -6,7 +6,6 @@ import click
 
 from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line import argparse4j, options
-from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import apply_changes, cluster_client, render
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import read_cluster
@@ -41,9 +40,8 @@ def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: "I
         else:
             unknown_brokers = render.unknown_brokers(changes.unknown_brokers, changes.bootstrap)
             print_message(f"Nothing to change.\n{unknown_brokers}".rstrip("\n"), on_stdout=True)
-        command = suggest_command("hosts", "up")
-        with resumable(command):
-            failures = apply_changes.apply(sessions, changes, timeout_s, command)
+        with resumable():
+            failures = apply_changes.apply(sessions, changes, timeout_s)
         bootstrap = bootstrap_servers(sessions.cluster.nodes)
     report = Report(f"The cluster is up.\n  brokers  {bootstrap}\n", changes.data, failures)
     if initial_manifest is None:

@@ -7,8 +7,7 @@ from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.cluster.cluster_health import connect as connect_admin
 from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line import argparse4j, options
-from kcli.command_line.conventions import Hint
-from kcli.command_line.suggestions import hint_text, suggest_command
+from kcli.command_line.suggestions import suggest_command
 from kcli.commands import features as features_tool
 from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.apply_changes import PlannedChanges
@@ -26,9 +25,7 @@ EXAMPLES = """
     kcli hosts upgrade --rolling --to kafka_2.13-4.4.0.tgz
     kcli hosts upgrade --finalize
 """
-ALL_AT_ONCE = Hint(
-    "To upgrade all hosts at once: {}, set the version in the inventory, then {}.", "hosts stop", "hosts up"
-)
+ALL_AT_ONCE = "Add it. To upgrade all hosts at once, use 'stop', set the version in the inventory, and then use 'up'."
 
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
@@ -53,10 +50,7 @@ def upgrade(
     if new_version is None and not finalize:
         raise UsageError("--to VERSION or --finalize is required", f"This kcli is {kcli.__version__}.")
     if new_version is not None and not rolling:
-        raise UsageError(
-            "--to requires --rolling",
-            hint_text(ALL_AT_ONCE),
-        )
+        raise UsageError("--to requires --rolling", ALL_AT_ONCE)
     old_document = read_document(path)
     document = dict(old_document)
     if new_version is not None:
@@ -74,10 +68,8 @@ def upgrade(
         if changes:
             confirm(changes.text, yes=yes)
         description.write()
-        options_given = ("--rolling", "--to", new_version) if new_version is not None else ("--finalize",)
-        command = suggest_command("hosts", "upgrade", *options_given)
-        with resumable(command):
-            failures = apply_changes.apply(sessions, changes, timeout_s, command)
+        with resumable():
+            failures = apply_changes.apply(sessions, changes, timeout_s)
         text = "All nodes run the version in the description.\n"
         if finalize and not failures:
             _enable_features(sessions)

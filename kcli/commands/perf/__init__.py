@@ -3,7 +3,6 @@
 import click
 
 from kcli.command_line import options
-from kcli.command_line.conventions import Hint
 from kcli.commands.perf import compare_plot, max_rate, merge, mixed, sweep
 
 EXAMPLES = """
@@ -18,7 +17,7 @@ EXAMPLES = """
     kcli perf mixed --num-records 100000 --throughput 20000
 """
 SPELLINGS = options.Spellings(
-    hints=dict.fromkeys(("latency", "e2e"), Hint("For the end-to-end latency: {}, or {}", "perf mixed", "e2e-latency"))
+    hints=dict.fromkeys(("latency", "e2e"), "For the end-to-end latency, write 'mixed' instead, or use 'e2e-latency'.")
 )
 
 

@@ -40,14 +40,14 @@ EXAMPLES = """
     kcli reassign rollback
 """
 # The actions that require a plan, with the advice for a line that has none.
-MISSING_PLAN = {
+MISSING_PLAN: dict[str, str | Hint] = {
     "execute": Hint("Add the plan file. To make one: {}", "reassign generate TOPIC --plan-file PLAN"),
     "verify": Hint("Add the plan file. For all reassignments in progress: {}", "reassign list"),
-    "cancel": Hint("Add the plan file. To cancel all reassignments: {}", "reassign stop"),
+    "cancel": "Add the plan file. To cancel all reassignments, write 'stop' instead, before all options.",
 }
-PLAN_AFTER_ACTION = "Write the plan after the action: {}"
-MISSING_TOPIC = Hint("Add the topic: {}", "reassign generate TOPIC -p 0 --replicas 2,1,0")
-WAITING_ADVICE = Hint("Wait with {}, or do both with {}.", "reassign verify PLAN --wait", "reassign apply PLAN")
+PLAN_AFTER_ACTION = "Omit this option, and write the plan after the action."
+MISSING_TOPIC = "Write the topic after 'generate'."
+WAITING_ADVICE = "Omit this option. To wait, write 'apply' instead of 'execute', or use 'verify --wait' afterwards."
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
 
@@ -125,50 +125,24 @@ SUBCOMMANDS = LazySubcommands({name: f"{__package__}.{module}" for name, module 
 SPELLINGS = Spellings(
     aliases={"undo": "rollback"},
     hints={
-        **dict.fromkeys(
-            ("-f", "--file", "--plan", "--json-file"),
-            Hint(
-                PLAN_AFTER_ACTION,
-                "reassign execute {}",
-                default="plan.json",
-                by_action={
-                    action: Hint(PLAN_AFTER_ACTION, f"reassign {action} {{}}", default="plan.json")
-                    for action in ("verify", "cancel")
-                },
-            ),
-        ),
+        **dict.fromkeys(("-f", "--file", "--plan", "--json-file"), PLAN_AFTER_ACTION),
         **dict.fromkeys(("-o", "--out", "--output-file", "--save"), "To save a generated plan: --plan-file FILE"),
-        **dict.fromkeys(
-            ("--to", "--to-brokers", "--target"), Hint("Run: {}", "reassign generate TOPIC --brokers 0,1,2")
-        ),
+        **dict.fromkeys(("--to", "--to-brokers", "--target"), "For the target brokers of 'generate': --brokers 0,1,2"),
         **dict.fromkeys(("--rate", "--limit", "--bandwidth"), "To limit the replication traffic: --throttle 50MB"),
-        "--replication-factor": Hint("To change the replication factor: {}", "reassign set-rf --topic TOPIC N"),
-        "--topics": Hint("Write the topics after the action: {}", "reassign generate orders payments"),
-        "--all": Hint("For all topics, omit the topic. To cancel all reassignments: {}", "reassign stop"),
-        "--all-topics": Hint("For all topics, omit the topic: {}", "reassign generate --brokers 0,1,2"),
-        **dict.fromkeys(
-            ("plan", "create", "propose", "move"),
-            Hint("Run: {}", "reassign generate TOPIC --brokers 0,1,2 --plan-file plan.json"),
-        ),
-        **dict.fromkeys(("run", "start"), Hint("Run: {}", "reassign execute {}", default="plan.json")),
+        "--replication-factor": "To change the replication factor, use the action 'set-rf --topic TOPIC N'.",
+        "--topics": "Write --topic instead.",
+        "--all": "Omit this option. Without a topic, 'generate' covers all topics; 'stop' cancels all reassignments.",
+        "--all-topics": "Omit this option. Without a topic, 'generate' covers all topics.",
+        **dict.fromkeys(("plan", "create", "propose", "move"), "Write 'generate' instead."),
+        **dict.fromkeys(("run", "start"), "Write 'execute' instead."),
         **dict.fromkeys(
             ("progress", "show", "describe", "watch", "wait", "check"),
-            Hint("Run: {}, or {}", "reassign status", "reassign verify plan.json --wait"),
+            "Write 'status' instead, or 'verify' for a plan.",
         ),
-        **dict.fromkeys(
-            ("abort", "kill"),
-            Hint("Run: {}, or {} for all", "reassign cancel {}", "reassign stop", default="plan.json"),
-        ),
-        **dict.fromkeys(
-            ("decommission", "remove-broker"), Hint("To move all replicas off a broker: {}", "reassign drain BROKER")
-        ),
-        "pause": Hint(
-            "To slow the reassignments down: {}. To cancel them: {}",
-            "reassign throttle 1MB",
-            "reassign stop",
-            with_value=Hint("A plan cannot be paused. To cancel its reassignments: {}", "reassign cancel {}"),
-        ),
-        "revert": Hint("Run: {}", "reassign rollback {}"),
+        **dict.fromkeys(("abort", "kill"), "Write 'cancel' instead."),
+        **dict.fromkeys(("decommission", "remove-broker"), "Write 'drain' instead."),
+        "pause": "Reassignments cannot be paused. Write 'cancel' instead, or 'throttle 1MB' to slow all of them down.",
+        "revert": "Write 'rollback' instead.",
     },
 )
 
@@ -183,15 +157,11 @@ def check_options(given: GivenOptions) -> None:
     (action,) = filter(given.has, ACTIONS)
     if action in MISSING_PLAN:
         if given.has("plan-file"):
-            raise UsageError(
-                "--plan-file is only for 'generate'",
-                "Write the plan after the action:",
-                command=("reassign", action, "PLAN"),
-            )
+            raise UsageError("--plan-file is only for 'generate'", PLAN_AFTER_ACTION)
         if not given.has("reassignment-json-file"):
             given.need("reassignment-json-file", advice=hint_text(MISSING_PLAN[action]))
     if action == "execute" and (name := next(iter(given.foreign), None)) in ("wait", "watch"):
-        raise UsageError(given.foreign[name], hint_text(WAITING_ADVICE))
+        raise UsageError(given.foreign[name], WAITING_ADVICE)
     given.reject_foreign()
     for flag, _, value in (word.partition("=") for word in given.arguments):
         if action == "verify" and flag in ("--wait", "--watch") and (advice := _explain_duration([value])):
@@ -200,7 +170,7 @@ def check_options(given: GivenOptions) -> None:
     given.forbid("replicas", "broker-list")
     has_topics = given.has("topic") or given.has("topics-to-move-json-file")
     if (given.has("partition") or given.has("replicas")) and not has_topics:
-        given.need("topic", advice=hint_text(MISSING_TOPIC))
+        given.need("topic", advice=MISSING_TOPIC)
     if action == "verify" and given.has("timeout") and not (given.has("wait") or given.has("watch")):
         raise UsageError(
             'Option "[timeout]" can\'t be used with action "[verify]"', "--timeout requires --verify --wait."

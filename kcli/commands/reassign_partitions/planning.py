@@ -12,7 +12,6 @@ from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, ReassignmentPlan, RecordedReassignment
 from kcli.command_line import dry_runs, options, suggestions
 from kcli.command_line.confirmation import Subject, may_proceed, required
-from kcli.command_line.conventions import Hint
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.commands.reassign_partitions.plan_files import write_plan
@@ -138,8 +137,8 @@ class PlanOptions(NamedTuple):
         if self.dry_run:
             raise UsageError(f"--dry-run cannot be used with {flag}")
         if self.snapshot is not None:
-            hint = Hint("Use --plan-file FILE, then '{}'.", "reassign apply FILE")
-            raise UsageError(f"{flag} cannot be used with --snapshot", suggestions.hint_text(hint))
+            advice = f"Write --plan-file FILE instead of {flag}, and then use 'apply' on that plan."
+            raise UsageError(f"{flag} cannot be used with --snapshot", advice)
         if self.add_brokers:
             raise UsageError(
                 f"{flag} cannot be used with --add-brokers",

@@ -100,6 +100,6 @@ def _parse_positive_rate(text: str) -> int:
         raise Failure(f"'{text}' is not a rate", advice if text == "auto" else RATE_ADVICE) from error
     if rate <= 0:
         raise Failure(
-            "The rate must be above 0", "To copy without a limit:", command=("reassign", "unthrottle", "--force")
+            "The rate must be above 0", "For no limit, write 'unthrottle --force' instead of the action and the rate."
         )
     return rate

@@ -256,8 +256,7 @@ def _next_steps(status: PlanStatus, progress: CopyProgress | None, request: Veri
     if progress and progress.total:
         yield f"The moving partitions have copied {format_size(progress.copied)} of {format_size(progress.total)}."
     if status.state == "in progress":
-        preserve = ["--preserve-throttles"] if request.preserve_throttles else []
-        yield f"Wait for the rest: {suggest_command('reassign', 'verify', plan_file, '--wait', *preserve)}"
+        yield "To wait for the rest, repeat this command with --wait."
     elif status.moves and not request.preserve_throttles:
         yield "Other reassignments are in progress, so no throttle was cleared. Repeat this command after them."
     if status.state == "failed" and all(partition.replicas for partition in status.partitions):

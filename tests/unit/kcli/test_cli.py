@@ -91,8 +91,8 @@ def test_command_names_borrowed_from_other_programs_work_as_aliases(tmp_path: Pa
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
-        ("status --dir x", "Did you mean 'kcli cluster status --dir x'?"),
-        ("tpoics --list", "Did you mean 'kcli topics --list'?"),
+        ("status --dir x", "Did you mean 'cluster status'?"),
+        ("tpoics --list", "Did you mean 'topics'?"),
         ("frobnicate", "Try 'kcli --help'."),
         ("topics erase orders", f"Specify an action first: {', '.join(topics.ACTIONS)}, history, undo."),
         ("topics descibe", "Did you mean describe?"),
@@ -102,13 +102,13 @@ def test_command_names_borrowed_from_other_programs_work_as_aliases(tmp_path: Pa
         ("console-consumer --offsets 5", "Did you mean --offset?"),
         ("get-offsets --offsets 5", "Kafka removed this option"),
         ("kafka-consumer-offset-checker.sh --group g", "Run: kcli groups describe GROUP"),
-        ("bin/kafka-preferred-replica-election.sh", "Run: kcli leader-election preferred"),
+        ("bin/kafka-preferred-replica-election.sh", "Write 'leader-election preferred' instead."),
         ("connect-standalone.sh a.properties", "Use Apache Kafka's script"),
         ("run-class kafka.tools.MirrorMaker", "Use Apache Kafka's connect-mirror-maker.sh"),
         ("run-class com.example.Tool", "Use Apache Kafka's kafka-run-class.sh."),
         ("run-class -name a -loggc", "Each tool is also a kcli command"),
         ("kafka-run-class.sh --help", "Each tool is also a kcli command"),
-        ("binwindowskafka-topics.bat --list", "Run: kcli topics"),
+        ("binwindowskafka-topics.bat --list", "Write 'topics' instead."),
         (
             "zookeeper-server-start.sh zookeeper.properties",
             "KRaft clusters do not need it. To start one: kcli cluster up",

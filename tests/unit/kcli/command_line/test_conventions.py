@@ -255,7 +255,7 @@ def test_deprecated_option_spelling_works_with_a_notice():
         ("topics consumers orders", "For the groups of a topic: kcli lag -t TOPIC"),
         (
             "reassign generate orders --replication-factor 3",
-            "To change the replication factor: kcli reassign set-rf --topic TOPIC N",
+            "To change the replication factor, use the action 'set-rf --topic TOPIC N'.",
         ),
         ("brokers -p 3", "-p is short for --partition, which this command does not have."),
         ("topics list -o wide", "-o is short for --offset, which this command does not have. For JSON, write --json."),

@@ -113,12 +113,12 @@ def test_accepting_unofficial_spellings_does_not_alter_valid_command_lines(line,
 @pytest.mark.parametrize(
     ("guess", "advice"),
     [
-        ("topics purge orders", "To delete all records: kcli delete-records TOPIC --before latest"),
+        ("topics purge orders", "Begin with 'delete-records' instead, and give a position after --before."),
         ("find 4711", "To search: kcli consume TOPIC --grep TEXT --until latest"),
         ("consume orders --latest", "For the latest records: --newest N"),
         (
             "produce orders -l lines.txt",
-            "For one record per line: < FILE. For the whole file as one record: --file FILE.",
+            "For one record per line, pipe the file into the command. For the whole file as one record: --file FILE",
         ),
         (
             "produce orders hello world",
@@ -137,14 +137,14 @@ def test_accepting_unofficial_spellings_does_not_alter_valid_command_lines(line,
         ),
         ("reassign execute a.json --no-throttle", "To move replicas without a throttle: --throttle none"),
         ("perf produce orders", "Add --num-records N, or --duration 60s."),
-        ("reassign run plan.json", "Run: kcli reassign execute plan.json"),
+        ("reassign run plan.json", "Write 'execute' instead."),
         ("perf produce orders --linger-ms 5", "linger.ms is a client config: --command-property linger.ms=VALUE"),
         (
             "reassign execute a.json --wait",
-            "Wait with kcli reassign verify PLAN --wait, or do both with kcli reassign apply PLAN.",
+            "Omit this option. To wait, write 'apply' instead of 'execute', or use 'verify --wait' afterwards.",
         ),
         ("consumer-lag", "See kcli lag --help: Show consumer lag."),
-        ("leader election preferred", "Did you mean 'kcli leader-election preferred'?"),
+        ("leader election preferred", "Did you mean 'leader-election'?"),
         ("disk-usage", "See kcli log-dirs --help: Show log directories and their disk usage."),
         ("kafka-topics.sh --create --topic orders --rf 3", "Try 'kcli topics --help'."),
     ],
@@ -155,11 +155,14 @@ def test_unsupported_spelling_of_a_command_is_rejected_with_the_correct_spelling
 
 
 @pytest.mark.parametrize(
-    ("guess", "example"),
-    [("reassign list -w", "kcli reassign list --watch"), ("reassign stop --all", "kcli reassign stop")],
+    ("guess", "advice"),
+    [
+        ("reassign list -w", "For example: kcli reassign list --watch"),
+        ("reassign stop --all", "Try 'kcli reassign stop --help'."),
+    ],
 )
-def test_unknown_option_error_shows_an_example_if_there_is_no_specific_hint(guess, example):
-    assert parse(guess).err.splitlines()[1] == f"For example: {example}"
+def test_unknown_option_without_a_specific_hint_shows_an_example_only_if_that_changes_nothing(guess, advice):
+    assert parse(guess).err.splitlines()[1] == advice
 
 
 def test_unofficial_spellings_map_to_real_commands_and_options_and_shadow_none():

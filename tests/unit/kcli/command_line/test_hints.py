@@ -5,15 +5,19 @@ import shlex
 
 import pytest
 
-from kcli.client.connection import contexts, properties, target
+from kcli.client.connection import properties, target
 from kcli.command_line import connecting, hints, kafka_scripts, old_names, rejected_lines
-from kcli.command_line.conventions import Hint
 from kcli.errors import ConfigurationError
 from kcli.text.wrapping import wrap_notice
 from tests.support.running.parsing import parse, parse_given
 from tools.reference import command_contexts
 
-PLACEHOLDERS = {"N": "3", "BROKER": "2", "TIME": "latest", "[TOPIC]": "orders", "e2e-latency": "e2e-latency orders"}
+PLACEHOLDERS = {"N": "3", "TIME": "latest"}
+# These commands change no cluster. `set-rf` shows a preview, and `consume` commits only with a group.
+READING = re.compile(
+    r"(?!.* (--execute|--yes|--group|-g)\b)"
+    r"(consume|lag|get-offsets|groups describe|reassign (generate|list|set-rf)|.* --dry-run)\b"
+)
 # The usage rules of these commands have advice of their own.
 BROKEN_RULES = (
     "reassign execute",
@@ -31,29 +35,24 @@ BROKEN_RULES = (
     "topics list --topic -dash --unavailable-partitions",
     "consume orders,payments",
     "produce orders lines.txt",
+    "groups reset",
+    "groups delete",
+    "tpics delete orders",
+    "kafka-topics.bat --delete --topic orders",
 )
 
 
 def mistakes():
-    """Yield a line for each hint that has a command. {} is the place for further options."""
-
-    def with_commands(table):
-        return [
-            word
-            for word, hint in table.items()
-            if ("{}" in hint.sentence if isinstance(hint, Hint) else re.search(r": kcli (?!cluster)", hint))
-        ]
-
-    scripts = {name: hint for name, (_, hint) in kafka_scripts.UNSUPPORTED.items()}
-    yield from (f"{line} {{}}" for line in (*BROKEN_RULES, *hints.COMMAND_HINTS, *with_commands(scripts)))
-    yield from (f"consume --{name} {{}}" for name in with_commands(old_names.REMOVED))
+    """Yield a line for each hint. {} is the place for further options."""
+    yield from (f"{line} {{}}" for line in (*BROKEN_RULES, *hints.COMMAND_HINTS, *kafka_scripts.UNSUPPORTED))
+    yield from (f"brokers --{name} {{}}" for name in old_names.REMOVED)
     for _, context in command_contexts():
         path = context.command_path.removeprefix("kcli ")
         spellings = context.command.spellings
-        for word in with_commands(spellings.hints):
+        for word in spellings.hints:
             # `groups export` alone describes a group of that name.
             yield f"{path} {word} billing {{}}" if path == "groups" else f"{path} {word} {{}}"
-        yield from (f"{path} {{}} {word}" for word in with_commands(spellings.missing_values))
+        yield from (f"{path} {{}} {word}" for word in spellings.missing_values)
 
 
 def advice(line):
@@ -63,28 +62,104 @@ def advice(line):
 
 
 def suggested(line):
-    """Return the commands of a line's advice, with their placeholders filled in."""
-    commands = re.findall(r"kcli ([^|\n]*)", advice(line))
+    """Return the commands for an existing cluster in a line's advice, with their placeholders filled in."""
+    # "Use kcli acls to ..." only names a tool, and `kcli cluster` is about local nodes.
+    commands = re.findall(r"(?<!Use )kcli (?!cluster |[\w -]*--help)([^|\n]*)", advice(line))
     return [" ".join(PLACEHOLDERS.get(word, word) for word in command.split()) for command in commands]
 
 
 @pytest.mark.parametrize(("option", "value"), [("bootstrap-server", "other:9092"), ("context", "my other")])
-def test_every_hint_has_commands_that_parse_and_select_the_typed_cluster(option, value):
+def test_every_command_in_a_hint_only_reads_and_selects_the_typed_cluster(option, value):
+    """Since no hint has a command that changes a cluster, none can drop a throttle, a partition or --dry-run."""
     lines = [line.format(f"--{option} {shlex.quote(value)}") for line in mistakes()]
-    commands = {line: suggested(line) for line in lines}
-    assert len(lines) > 100
-    assert [line for line in lines if not commands[line]] == []
-    for command in {command for line in lines for command in commands[line]}:
+    commands = {command for line in lines for command in suggested(line)}
+    assert len(lines) > 200
+    assert len(commands) > 10
+    for command in commands:
+        assert READING.match(command), command
         assert parse_given(command).values(option) == [value], command
 
 
-def test_every_hint_keeps_a_dry_run():
-    lines = [line.format("-b other:9092 --dry-run") for line in mistakes()]
-    # Not all commands with hints have a dry run themselves.
-    commands = {command for line in lines for command in suggested(line) if "other:9092" in command}
-    assert len(commands) > 30
-    for command in commands:
-        assert parse_given(command).has("dry-run") or parse(f"{command} --dry-run").command is None, command
+def test_the_command_that_a_failed_dry_run_suggests_is_a_dry_run():
+    assert suggested("topics alter orders --replication-factor 2 --dry-run -b other:9092") == [
+        "reassign set-rf --topic orders 2 --dry-run --bootstrap-server other:9092"
+    ]
+
+
+def test_an_unknown_option_of_a_change_gets_no_example_to_paste():
+    lines = [
+        f"{context.command_path.removeprefix('kcli ')} {action} --xyzzy"
+        for _, context in command_contexts()
+        for action in ("", *context.command.action_words)
+        if not action or context.command.actions[action].changes
+    ]
+    assert len(lines) > 100
+    assert [line for line in lines if "For example" in parse(line).err] == []
+    assert "For example: kcli topics list" in advice("topics list --xyzzy")
+
+
+@pytest.mark.parametrize(
+    ("line", "wrong", "right"),
+    [
+        ("reassign run move.json --throttle 10MB --disallow-replication-factor-change", "run", "execute"),
+        ("reassign abort move.json --preserve-throttles", "abort", "cancel"),
+        ("reassign pause move.json", "pause", "cancel"),
+        ("reassign pause", "pause", "throttle 1MB"),
+        ("reassign cancel --dry-run", "cancel", "stop"),
+        ("reassign check move.json --preserve-throttles", "check", "verify"),
+        ("reassign revert 20261222-101500 --throttle 10MB", "revert", "rollback"),
+        ("reassign move orders -p 0 --replicas 1", "move", "generate"),
+        ("reassign decommission 2 --throttle 10MB", "decommission", "drain"),
+        ("drain 2 --throttle 10MB", "drain", "reassign drain"),
+        ("rebalance --leaders-only", "rebalance", "reassign balance"),
+        ("purge orders --before -2h --partition 1", "purge", "delete-records"),
+        ("topics resize orders --partitions 6 --dry-run", "resize", "alter"),
+        ("topics --alter --topic orders --add-config a=1", "topics", "configs"),
+        ("topics --list --unavailable-partitions", "list", "describe"),
+        ("rm orders --if-exists", "rm", "topics delete"),
+        ("rewind billing -t orders:0 --to -1h", "rewind", "groups reset"),
+        ("groups delete billing -t orders", "groups delete", "consumer-groups delete-offsets"),
+        ("groups reset billing --from-file a.csv --dry-run", "groups reset", "consumer-groups reset-offsets"),
+        ("elect preferred --batch-size 5", "elect", "leader-election"),
+        ("leader-election --unclean orders -p 0", "--unclean", "unclean"),
+        (
+            "leader-election --topic a --batch-size 5 --election-type preferred",
+            "--election-type preferred",
+            "preferred",
+        ),
+        ("preferred-replica-election --path-to-json-file a", "preferred-replica-election", "leader-election preferred"),
+        ("bench orders --num-records 5 --throughput 1", "bench", "perf produce"),
+        ("tpics delete orders --dry-run", "tpics", "topics"),
+    ],
+)
+def test_the_advice_names_the_words_that_make_the_line_valid(line, wrong, right):
+    line += " --context staging"
+    assert f"'{right}'" in advice(line)
+    assert suggested(line) == []
+    assert parse_given(line.replace(wrong, right, 1)).values("context") == ["staging"]
+
+
+@pytest.mark.parametrize(
+    ("line", "text"),
+    [
+        ("reassign execute -f move.json --throttle 10MB", "Omit this option, and write the plan after the action."),
+        ("reassign abort -f move.json", "Omit this option, and write the plan after the action."),
+        ("topics trim orders -p 0", "Begin with 'delete-records' instead, and give a position after --before."),
+        ("reassign abort staging", "Write 'cancel' instead."),
+        ("purge a --before -2h --partition 1", "Write 'delete-records' instead, with a position after --before."),
+        (
+            "topics --alter --topic orders --config a=1 --config b=x,y",
+            "Write 'configs' instead of 'topics', and --add-config 'a=1,b=[x,y]' instead of --config.",
+        ),
+    ],
+)
+def test_the_advice_offers_no_other_change_than_the_line_asks_for(line, text):
+    assert advice(line) == text
+
+
+@pytest.mark.parametrize("limit", ["staging", "--topic orders"])
+def test_a_limited_cancellation_does_not_become_one_of_all_reassignments_by_changing_its_action(limit):
+    assert parse(f"reassign stop {limit}").command is None
 
 
 @pytest.mark.parametrize(
@@ -99,7 +174,7 @@ def test_every_hint_keeps_a_dry_run():
         ("-b ''", "--bootstrap-server ''"),
         ("--context", "--context ''"),
         ("-b a:1 --context c", "--bootstrap-server a:1 --context c"),
-        ("--to-context c", "--dry-run --bootstrap-server HOST:PORT"),
+        ("--to-context c", ""),
         ("--admin.config /missing", "--command-config /missing"),
         ("--proxy socks5://p:1 --connect-to a:1=b:2", "--proxy socks5://p:1 --connect-to a:1=b:2"),
         ("-X bootstrap.servers=a:1 -X acks=1", "--command-property bootstrap.servers=a:1"),
@@ -110,67 +185,21 @@ def test_every_hint_keeps_a_dry_run():
         ("--command-config /dev/fd/63 -b a:1", "--bootstrap-server a:1"),
         ("--bootstrap-controller a:1", "--bootstrap-server HOST:PORT"),
         ("--zookeeper a:2181", "--bootstrap-server HOST:PORT"),
+        ("-b ann:s3cr3t@a", "--bootstrap-server ann:...@a"),
+        ("-b ann@corp:s3/cr@3t@a", "--bootstrap-server ann@corp:...@a"),
+        ("--proxy ann:s3cr3t@p", "--proxy ann:...@p"),
+        ("--proxy socks5://ann@p:1", "--proxy socks5://ann@p:1"),
+        ("-X bootstrap.servers=ann:s3cr3t@a", "--command-property bootstrap.servers=ann:...@a"),
         ("--contxt c", "--bootstrap-server HOST:PORT"),
     ],
 )
 def test_a_hint_repeats_the_cluster_options_that_follow_the_mistake(typed, repeated):
-    assert advice(f"reassign cancel --all {typed}").endswith(f": kcli reassign stop {repeated}".rstrip())
+    assert advice(f"groups --topic orders {typed}").endswith(f": kcli lag -t TOPIC {repeated}".rstrip())
 
 
-@pytest.mark.parametrize(
-    ("line", "command"),
-    [
-        ("--context c reassign cancel", "reassign stop --context c"),
-        ("-b a:1 -G billing", "consume TOPIC --group GROUP --bootstrap-server a:1"),
-        ("topics purge orders -p 0", "delete-records TOPIC --before latest --partition 0"),
-        ("purge orders -p 0 -p 1", "delete-records TOPIC --before latest --partition 0,1"),
-        ("purge orders --before -7d", "delete-records TOPIC --before -7d"),
-        ("purge orders --before-offset=5", "delete-records TOPIC --before-offset 5"),
-        ("purge orders --force -y --json", "delete-records TOPIC --before latest"),
-        ("purge orders --preview --context c", "delete-records TOPIC --before latest --dry-run --context c"),
-        ("groups delete billing -t orders --dryrun", "consumer-groups delete-offsets GROUP -t TOPIC --dry-run"),
-        ("reset billing --to earliest", "groups reset GROUP --to earliest"),
-        ("reassign pause other.json --context c", "reassign cancel other.json --context c"),
-        ("reassign pause --reassignment-json-file other.json", "reassign cancel other.json"),
-        ("reassign abort --context=c --topic orders", "reassign cancel plan.json --help"),
-        ("search orders --word a", "consume TOPIC --grep TEXT --until latest"),
-        ("reset billing -t orders", "groups reset GROUP --to -1h --topic orders"),
-        ("preferred-replica-election --path-to-json-file a", "leader-election preferred --path-to-json-file a"),
-        ("reassign cancel --topic orders", "reassign stop --help"),
-        ("reassign run 'my plan.json'", "reassign execute 'my plan.json'"),
-        ("reassign execute --file=small.json", "reassign execute small.json"),
-        ("reassign revert 20261222-101500", "reassign rollback 20261222-101500"),
-        (
-            "topics --alter --topic orders --config a=1 --delete-config b",
-            "configs alter orders --add-config a=1 --delete-config b",
-        ),
-        ("topics alter orders --config a=1 --partitions 6", "topics alter TOPIC --partitions N"),
-    ],
-)
-def test_a_suggested_command_applies_to_what_was_asked_for(line, command):
-    assert advice(line).endswith(f": kcli {command}")
-
-
-@pytest.mark.parametrize("line", ["purge orders", "groups delete billing -t orders", "bench"])
-@pytest.mark.parametrize(
-    "cluster", ["--broker a:9092", "--cluster stg", "--ctx=stg", "--stg", "--config 'my stg.properties'", "a:9092"]
-)
-def test_a_wrongly_named_cluster_does_not_become_the_default_cluster(line, cluster):
-    assert advice(f"{line} {cluster}").endswith("--bootstrap-server HOST:PORT")
-
-
-@pytest.mark.parametrize(
-    "line", ["reassign pause a:9092", "purge orders -c stg", "topics purge orders --config stg.properties"]
-)
-def test_every_command_of_a_hint_gets_the_placeholder(line):
-    assert {command.split()[-1] for command in suggested(line)} == {"HOST:PORT"}
-
-
-def test_a_stray_context_name_does_not_become_the_default_cluster(tmp_path, monkeypatch):
-    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
-    contexts.save(contexts.Contexts(None, {"stg": {"bootstrap-server": "a:9092"}}))
-    assert advice("topics purge orders stg").endswith("--bootstrap-server HOST:PORT")
-    assert "HOST:PORT" not in advice("topics purge --topic stg")
+@pytest.mark.parametrize("line", ["--context c reassign verify", "--context c -Q"])
+def test_a_hint_repeats_the_cluster_options_that_precede_the_command(line):
+    assert advice(line).endswith(" --context c")
 
 
 def test_a_secret_in_the_place_of_a_properties_file_is_not_shown():
@@ -178,13 +207,9 @@ def test_a_secret_in_the_place_of_a_properties_file_is_not_shown():
         properties.load("sasl.password=swordfish")
 
 
-def test_the_word_that_a_hint_is_about_does_not_cause_a_placeholder():
-    assert [line for line in mistakes() if "HOST:PORT" in advice(line.format(""))] == []
-
-
 @pytest.mark.parametrize("pair", ["ssl.key.password=s3cr3t", "ssl.key.pem=s3cr3t", "sasl.password:s3cr3t"])
 def test_a_command_with_a_masked_secret_fails_before_it_connects(pair):
-    (command,) = suggested(f"reassign cancel -b a:1 -X {pair}")
+    (command,) = suggested(f"reassign verify -b a:1 -X {pair}")
     values = parse(command).values
     assert "s3cr3t" not in command
     with pytest.raises(ConfigurationError, match="Cannot read"):
@@ -199,16 +224,12 @@ def test_an_unknown_config_is_shown_without_the_secret_in_its_name(separator, ca
         connecting.check_configs({f"sasl.password{separator}1234": ""}, has_address=True)
 
 
-def test_a_record_key_and_a_port_are_no_secrets():
-    assert "--key a -b secrets:9092" in advice("consme orders --key a -b secrets:9092")
+def test_a_port_is_no_secret():
+    assert advice("reassign verify -X bootstrap.servers=secrets:9092").endswith("=secrets:9092")
 
 
 def test_the_source_of_a_copy_is_not_corrected_to_its_destination():
     assert advice("copy --topic orders --from-context a --to-context b") == "Did you mean --context?"
-
-
-def test_the_end_of_a_sentence_precedes_its_command():
-    assert advice("reassign abort --context c").endswith("\nor for all:\n  kcli reassign stop --context c")
 
 
 def test_no_declared_option_is_taken_for_a_misspelled_cluster_option():
@@ -216,18 +237,7 @@ def test_no_declared_option_is_taken_for_a_misspelled_cluster_option():
     assert [name for name in names if "HOST:PORT" in rejected_lines.cluster_options([name, "a"])] == []
 
 
-def test_commands_with_repeated_options_stand_on_lines_of_their_own():
-    assert advice("reassign pause --context c").splitlines() == [
-        "To slow the reassignments down:",
-        "  kcli reassign throttle 1MB --context c",
-        "To cancel them:",
-        "  kcli reassign stop --context c",
-    ]
-
-
-@pytest.mark.parametrize(
-    "mistake", ["tpics delete orders", "produce orders a.txt", "reassign pause", "reassign cancel -X sasl.password=a"]
-)
+@pytest.mark.parametrize("mistake", ["search", "reassign execute", "reassign verify -X sasl.password=a"])
 def test_a_narrow_terminal_does_not_cut_the_cluster_off_a_command(mistake):
     lines = wrap_notice(advice(f"{mistake} --context other"), 30).replace("\\\n", "").splitlines()
     assert {"--context other" in line for line in lines if "kcli" in line} == {True}
@@ -239,6 +249,8 @@ def test_a_narrow_terminal_does_not_cut_the_cluster_off_a_command(mistake):
         "confgs alter --user ann --add-config SCRAM-SHA-512=[password=s3cr3t]",
         "delegation-tokns renew --hmac s3cr3t",
         "tpics list --password s3cr3t",
+        "tpics list -b ann:s3cr3t@host",
+        "reassign abort -b ann:s3cr3t@host",
         "tpics list --token=s3cr3t",
         "tpics list --api-key s3cr3t",
         "tpics list -X sasl.password:s3cr3t",

@@ -78,7 +78,7 @@ def test_other_words_are_topics(line, topics):
 @pytest.mark.parametrize(
     ("line", "advice"),
     [
-        ("consume 'a,b;touch x'", "For several topics: kcli consume a 'b;touch x'"),
+        ("consume 'a,b;touch x'", "Write each topic as a separate argument, without --topic."),
         ("groups reset billing 'a b' --to latest", "For a topic: --topic 'a b'"),
         ("reassign generate orders plan.json", "To save the plan: --plan-file FILE"),
         ("consume orders -D ';'", "--formatter-property line.separator=..."),

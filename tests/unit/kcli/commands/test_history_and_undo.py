@@ -122,7 +122,7 @@ def test_undo_rejects_an_id_that_exists_in_the_journals_of_two_tools(kcli, tmp_p
     path = journal_file(tmp_path, configs)
     path.rename(path.with_stem(reset["id"]))
     _, err, code = kcli(f"undo {reset['id']}")
-    assert ([line.split()[1] for line in err.splitlines()[2:]], code) == (["configs", "consumer-groups"], 1)
+    assert (err.splitlines()[1:], code) == (["Write 'configs' or 'consumer-groups' before 'undo'."], 1)
 
 
 def test_changes_with_per_tool_ids_of_an_earlier_release_keep_their_order(kcli, tmp_path):

@@ -421,7 +421,7 @@ def test_a_count_fails_at_an_offset_that_does_not_exist(kcli: Kcli, options: str
 @pytest.mark.parametrize(
     ("word", "advice"),
     [
-        ("a,b", "For several topics: kcli consume a b --bootstrap-server {}"),
+        ("a,b", "Write each topic as a separate argument, without --topic."),
         ("a.*", "For all topics that match a regular expression: --include 'a.*'"),
     ],
 )

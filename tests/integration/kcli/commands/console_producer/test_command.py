@@ -473,14 +473,13 @@ def test_only_the_short_form_without_a_timeout_waits_30_s(configs, is_short_form
 
 def test_file_names_after_the_topic_get_advice_about_standard_input(kcli: Kcli) -> None:
     _, err, code = kcli("produce t a.txt b.json")
-    assert ("cat a.txt b.json | kcli produce t" in err, code) == (True, 1)
+    assert ("cat a.txt b.json |\n" in err, code) == (True, 1)
 
 
 def test_a_json_file_after_the_topic_is_not_split_into_lines(kcli: Kcli) -> None:
     assert kcli("produce t one.json")[1].splitlines()[1:] == [
         "'t' is the value of --topic, which takes only one. "
-        "For one record per JSON document: "
-        f"jq -c . one.json | kcli produce t --bootstrap-server {kcli.cluster.bootstrap}",
+        "For one record per JSON document, omit the file name, and begin the line with: jq -c . one.json |",
         "For the whole file as one record: --file one.json",
     ]
 

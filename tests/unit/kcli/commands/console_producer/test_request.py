@@ -49,7 +49,7 @@ def test_the_defaults_are_those_in_the_help():
         ("--throughput 5", "To limit the records per second: --rate N"),
         ("--delimiter ''", "--delimiter may not be empty"),
         (r"--delimiter '\0'", r"--delimiter has no escape \0"),
-        ("id.schema", "For one record per line: cat id.schema | kcli produce t"),
+        ("id.schema", "For one record per line, omit the file name, and begin the line with: cat id.schema |"),
     ],
 )
 def test_misused_options_are_explained(options, message):

@@ -212,5 +212,6 @@ def test_the_commands_of_an_unclean_preview_elect_the_largest_replica(script: Sc
     preview = script("kcli leader-election unclean pay --dry-run")
     assert "pay-0      1 (1.0 kB)  2 (7.0 MB)" in preview
     commands = [line.removeprefix("!") for line in preview.splitlines() if line.startswith("!   kcli ")]
-    assert "exit" not in script("\n".join(commands))
+    assert preview.endswith("! Then repeat this command.")
+    assert "exit" not in script("\n".join([*commands, "kcli leader-election unclean pay"]))
     assert (replicas(script), script.world.topics["pay"].partitions[0].leader) == ((2, 3, 1), 2)
