@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from functools import partial
+from typing import cast
 
 from kcli import guard
 from kcli.client.connection import Connection
@@ -52,6 +53,8 @@ def run(request: ProducerRequest, presentation: Presentation) -> Report:
 
 def _dry_run_report(topic: str, outcome: render.Outcome) -> Report:
     report = dry_runs.report([f"write {count_of(outcome.sent, 'record')} to {topic}"])
+    if outcome.skipped:
+        report = report._replace(data={**cast("dict[str, object]", report.data), "skipped": outcome.skipped})
     return report._replace(text="", error=outcome.error) if outcome.error else report
 
 

@@ -5,6 +5,7 @@ the reason is printed. A second signal abandons the remaining records. With a ra
 the lines that are not due yet.
 """
 
+import sys
 import threading
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import AbstractContextManager, nullcontext
@@ -24,6 +25,7 @@ from kcli.commands.console_producer.line_editor import Editor
 from kcli.commands.console_producer.pace import Pace
 from kcli.commands.console_producer.paced_input import PacedInput
 from kcli.commands.console_producer.render import Outcome
+from kcli.commands.console_producer.skipped_lines import SkippedLines
 from kcli.errors import FAILED, Failure
 from kcli.printing import print_message
 from kcli.records.plan import console as plan
@@ -82,7 +84,7 @@ class LineSender:
         self._ledger = LineLedger()
         self._pace: Pace | None = None
         self._paced_input: PacedInput | None = None
-        self._invalid = 0
+        self._skipped = SkippedLines(self._warn, is_terminal=sys.stderr.isatty())
         self._line_number = 0  # of the line that was parsed last
         self._is_stopping = False
         self._is_typed = task.single_value is None and standard_streams.is_terminal(line_editor.STDIN)  # noqa: TID251
@@ -135,7 +137,7 @@ class LineSender:
             self._close_editor()
         if self._editor_error:
             raise self._editor_error
-        self._count_left_out()
+        self._skipped.finish()
         outcome = self._ledger.outcome(can_repeat_input=self._task.single_value is None and not self._is_typed)
         return outcome._replace(
             repeated=transactions.producer.repeated_count if transactions and self._task.reports_repeats else 0,
@@ -144,6 +146,7 @@ class LineSender:
             error=error,
             exit_code=exit_code,
             dropped_lines=self._paced_input.held_count if self._paced_input and not is_from_file else 0,
+            skipped=self._skipped.count,
         )
 
     def _check_topic(self, metadata: MetadataResponse) -> None:
@@ -166,9 +169,10 @@ class LineSender:
                     for warning in record.warnings:
                         print_message(warning)
         except Failure as failure:
-            return Outcome(count if configs.transactional_id is None else 0, error=failure)
-        self._count_left_out()
-        return Outcome(count)
+            return Outcome(count if configs.transactional_id is None else 0, error=failure, skipped=self._skipped.count)
+        finally:
+            self._skipped.finish()
+        return Outcome(count, skipped=self._skipped.count)
 
     def _send_input(self, transactions: PeriodicTransactions, configs: ProducerConfig) -> None:
         producer = transactions.producer
@@ -282,10 +286,6 @@ class LineSender:
         else:
             print_message(text)
 
-    def _count_left_out(self) -> None:
-        if self._invalid > MAX_REPORTED:
-            self._warn(f"{self._invalid} lines were skipped.")
-
     def _explain_waiting(self) -> None:
         """Print how many records are still pending after a signal. Called in a timer thread."""
         if count := self._ledger.pending:
@@ -365,9 +365,7 @@ class LineSender:
     def _reject_line(self, failure: Failure) -> None:
         """Raise an invalid line's failure, or only warn if invalid lines are skipped or the user is typing them."""
         if self._task.skips_invalid:
-            self._invalid += 1
-            if self._invalid <= MAX_REPORTED:
-                self._warn(f"{failure.message} (skipped)")
+            self._skipped.add(self._line_number, failure.message)
         elif self._is_typed:
             self._warn("\n".join((f"{failure.message} (not sent)", *failure.lines[1:])))
         else:

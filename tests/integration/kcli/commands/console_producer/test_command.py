@@ -614,17 +614,19 @@ def test_the_check_for_a_mistyped_topic_gives_a_silent_address_10_s(kcli: Kcli) 
     assert (f"The broker at {address} did not answer ApiVersions within 10 s" in "".join(lines), code) == (True, 1)
 
 
-@pytest.mark.parametrize(("count", "summary"), [(MAX_REPORTED, []), (MAX_REPORTED + 1, ["11 lines were skipped."])])
-def test_only_the_first_skipped_lines_are_reported_one_by_one(kcli: Kcli, count: int, summary: list[str]) -> None:
-    out, err, code = kcli("produce t --value-format int --skip-message-on-error --dry-run", b"x\n" * count + b"7\n")
-    assert [line.partition(":")[0] for line in err.splitlines()] == [*(f"Line {n}" for n in range(1, 11)), *summary]
-    assert (out.splitlines()[0], code) == (b"Would write 1 record to t.", 0)
+@pytest.mark.parametrize(("count", "summary"), [(10, []), (11, ["11 lines were skipped."])])
+def test_a_log_gets_every_skipped_line(kcli: Kcli, count: int, summary: list[str]) -> None:
+    line = "produce t --value-format int --skip-message-on-error --dry-run --json"
+    out, err, code = kcli(line, b"x\n" * count + b"7\n")
+    skipped = [f"Line {number}" for number in range(1, count + 1)]
+    assert [message.partition(":")[0] for message in err.splitlines()] == [*skipped, *summary]
+    assert (json.loads(out), code) == ({"dryRun": True, "wouldChange": ["write 1 record to t"], "skipped": count}, 0)
 
 
 def test_skipped_lines_do_not_count_as_failed_records(kcli: Kcli) -> None:
     kcli.cluster.troubles = [None, ErrorCode.INVALID_RECORD]
     out, _, code = kcli("produce t --value-format int --skip-message-on-error --sync --output json", b"x\n1\nx\n2\n")
-    assert (json.loads(out), code) == ({"topic": "t", "sent": 1, "failed": 1, "nextLine": 4}, 1)
+    assert (json.loads(out), code) == ({"topic": "t", "sent": 1, "failed": 1, "skipped": 2, "nextLine": 4}, 1)
 
 
 def test_offsets_are_unknown_without_acknowledgments(kcli: Kcli) -> None:
