@@ -63,6 +63,17 @@ def _warn_of_properties(texts: Mapping[str, str], known: Collection[str]) -> Non
         print_message(complaint)
 
 
+def _warn_of_headers(headers: Collection[str]) -> None:
+    """Warn of NAME:VALUE with an equals sign in its value. The value may be a secret, so it is not shown."""
+    for header in headers:
+        name, _, value = header.partition(":")
+        if name and "=" not in name and "=" in value:
+            print_message(
+                f"Warning: --header {name}:... was split at its first '=', so the colon is part of the header's name.\n"
+                f"If the name is {name}, write '=' in place of the colon."
+            )
+
+
 def _parser(
     request: ProducerRequest, texts: Mapping[str, str], encoders: "Mapping[str, Encoder]", connection: Connection
 ) -> plan.LineParser:
@@ -96,6 +107,7 @@ def _parser(
         parser = plan.FixedPartsParser(
             parser, request.key, request.header, partition=request.partition, is_null=request.null
         )
+        _warn_of_headers(request.header)
     if not encoders:
         return parser
     from kcli.commands.console_producer.encoding import EncodingParser

@@ -105,3 +105,17 @@ def test_a_rate_is_spelled_like_other_counts(text, rate):
 )
 def test_a_rate_lowers_only_the_default_linger(options, configs, linger_ms):
     assert producer_configs(configs, parse_request(f"produce t --rate 5 {options}").tuning)["linger.ms"] == linger_ms
+
+
+@pytest.mark.parametrize(
+    ("text", "header", "warns"),
+    [
+        ("sig:YWJjZA==", ("sig:YWJjZA", b"="), True),
+        ("sig=YWJjZA==", ("sig", b"YWJjZA=="), False),
+        ("env:prod", ("env", b"prod"), False),
+        ("url=http://shop?id=1", ("url", b"http://shop?id=1"), False),
+    ],
+)
+def test_a_header_that_can_be_split_in_two_ways_gets_a_warning(text, header, warns, capsys):
+    assert line_parser(f"-H {text}").parse(b"value", 1).headers == (header,)
+    assert ("was split at its first '='" in capsys.readouterr().err) == warns
