@@ -92,6 +92,22 @@ def test_a_long_line_is_complete_after_ctrl_z_and_fg(kcli, terminal, arrives):
         assert shell.wait(SECONDS) == 0
 
 
+def test_a_long_line_is_complete_after_another_process_has_stopped_the_producer(kcli, terminal, arrives):
+    attributes = terminal.attributes()
+    ends = {"stdin": terminal.theirs, "stdout": terminal.theirs, "stderr": terminal.theirs}
+    with kcli.running("console-producer --topic t --timeout 0", **ends) as process:
+        terminal.shows(b">")
+        process.send_signal(signal.SIGSTOP)
+        os.waitpid(process.pid, os.WUNTRACED)
+        termios.tcsetattr(terminal.theirs, termios.TCSANOW, attributes)  # as a shell does
+        process.send_signal(signal.SIGCONT)
+        until(lambda: not terminal.attributes()[tty.LFLAG] & termios.ICANON, SECONDS, "the editor to resume")
+        arrives(b"x" * 6000 + b"\r", b"x" * 6000)
+        terminal.type(b"\x04")
+        assert process.wait(SECONDS) == 0
+    assert terminal.attributes() == attributes
+
+
 @pytest.mark.parametrize("signals", ["kill %1", "kill -HUP %1; kill %1"], ids=["kill", "hang-up"])
 def test_a_suspended_producer_sends_its_records_and_ends_on_a_signal(kcli, terminal, signals):
     produce = f"{shlex.quote(sys.executable)} -m kcli produce new --timeout 600000 -b {kcli.cluster.bootstrap}"
