@@ -24,6 +24,7 @@ from kcli.commands.console_producer.ledger import BatchLines, LineLedger, Queued
 from kcli.commands.console_producer.line_editor import Editor
 from kcli.commands.console_producer.pace import Pace
 from kcli.commands.console_producer.paced_input import PacedInput
+from kcli.commands.console_producer.partition_check import PartitionCheck
 from kcli.commands.console_producer.render import Outcome
 from kcli.commands.console_producer.skipped_lines import SkippedLines
 from kcli.errors import FAILED, Failure
@@ -74,7 +75,9 @@ class SendTask(NamedTuple):
 class LineSender:
     """Sends the lines of standard input. `failure_line` formats an error from a record's description and its reason."""
 
-    _network: Network  # of the run; a dry run has none
+    # A dry run has neither of these.
+    _network: Network
+    _partition_check: PartitionCheck
 
     def __init__(self, task: SendTask, failure_line: Callable[[FailedRecords, str, str], str]) -> None:
         self._task = task
@@ -176,6 +179,7 @@ class LineSender:
 
     def _send_input(self, transactions: PeriodicTransactions, configs: ProducerConfig) -> None:
         producer = transactions.producer
+        self._partition_check = PartitionCheck(self._network, producer, self._topic, configs.max_block_ms)
         transactions.before_send(self._network.now_ms())
         try:
             for lines in self._input_lines(producer, configs):
@@ -294,6 +298,7 @@ class LineSender:
 
     def _send(self, producer: Producer, lines: list[bytes]) -> None:
         self._ledger.on_read(len(self._task.key_partitions or lines))
+        self._partition_check.on_read()
         if self._task.key_partitions and (record := self._parse(lines[0])):
             copies = [record._replace(partition=partition) for partition in self._task.key_partitions]
             producer.send_chunk(self._topic, plan.to_chunk(copies))
@@ -345,8 +350,9 @@ class LineSender:
 
     def _has_partition(self, producer: Producer, partition: int | None) -> bool:
         """Return whether the partition that an input line specifies exists in the topic. If not, reject the line."""
-        if partition is None or partition < (count := producer.partitions(self._topic)):
+        if partition is None or self._partition_check.exists(partition):
             return True
+        count = producer.partitions(self._topic)
         if self._task.partition is not None:
             self._has_invalid_line = True
             raise Failure(f"Topic {self._topic} has no partition {partition}: its last partition is {count - 1}")

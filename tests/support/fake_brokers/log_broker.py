@@ -141,8 +141,11 @@ class LogCluster:
     def add_topic(self, name: str, partitions: int) -> None:
         self.ids[name] = UUID(int=len(self.ids) + 1)
         for index in range(partitions):
-            self.logs[name, index], self.leaders[name, index] = PartitionLog(), 0
-            self.epochs[name, index] = self.log_start[name, index] = 0
+            self.add_partition(name, index)
+
+    def add_partition(self, name: str, index: int) -> None:
+        self.logs[name, index], self.leaders[name, index] = PartitionLog(), 0
+        self.epochs[name, index] = self.log_start[name, index] = 0
 
     def _handlers(self, node: int) -> dict[str, Any]:
         handlers = {

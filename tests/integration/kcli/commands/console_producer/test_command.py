@@ -119,6 +119,17 @@ def test_a_line_for_a_partition_that_does_not_exist_can_be_skipped(kcli: Kcli) -
     assert kcli.cluster.values() == [b"a", b"c"]
 
 
+def test_a_partition_that_is_added_during_the_run_is_found(kcli: Kcli) -> None:
+    """The first record lingers until the producer's initial Metadata requests are over."""
+    with kcli.running("produce t --input json --timeout 200") as process:
+        process.stdin.write(b'{"value":"a","partition":0}\n')
+        process.stdin.flush()
+        until(kcli.cluster.values, SECONDS, "the first record")
+        kcli.cluster.add_partition("t", 1)
+        assert process.communicate(b'{"value":"b","partition":1}\n', SECONDS) == (b"", b"")
+    assert kcli.cluster.logs["t", 1].values() == [b"b"]
+
+
 def test_sync_sends_one_record_at_a_time(kcli: Kcli) -> None:
     assert kcli.produce("--sync", b"a\nb\nc\n")[2] == 0
     assert len(kcli.cluster.logs["t", 0].batches) == 3
