@@ -45,7 +45,7 @@ def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[Gr
                 if (partition, committed.offset) in unread_partitions
             ),
         )
-        for name, offsets in committed.items()
+        for name, offsets in sorted(committed.items())
     )
     stuck = stuck_partitions(admin, _offsets_over_time(progress, snapshot), ends, snapshot.now_ms)
     return tuple(group._replace(stuck=stuck.get(group.group, ())) for group in progress)
@@ -85,7 +85,7 @@ def _unread_partitions(
     starts = lookup.list_offsets(admin, sorted(positions), EARLIEST, failed)
     first_recent = lookup.list_offsets(admin, sorted(starts), now_ms - OLD_MS, failed) if starts else {}
     old_positions = {}
-    for partition, recent in first_recent.items():
+    for partition, recent in sorted(first_recent.items()):
         end_of_old = ends[partition] if recent < 0 else recent  # -1: there is no recent record
         first_unread = {max(offset, starts[partition]) for offset in positions[partition]}
         old_positions[partition] = sorted(offset for offset in first_unread if offset < end_of_old)

@@ -208,7 +208,8 @@ def _reasons(failed: Mapping[FailedItem, BrokerError]) -> tuple[str, ...]:
     Network errors are shown without details, since the connection checks explain them.
     """
     no_response = BrokerError(ErrorCode.NETWORK_EXCEPTION, "no answer")
-    errors = {item: error for item, error in failed.items() if error.code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
+    items = sorted(failed, key=lambda item: (type(item).__name__, item))  # brokers respond in any order
+    errors = {item: failed[item] for item in items if failed[item].code != ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}
     return unknown.error_lines(
         {item: no_response if error.code == no_response.code else error for item, error in errors.items()}
     )

@@ -238,7 +238,8 @@ def retention(snapshot: Snapshot) -> Iterator[Finding]:
     for group in snapshot.groups or ():
         unread_partitions = [unread for unread in group.unread if _cleanup_policy(snapshot, unread.topic) != "compact"]
         if not CONSOLE_CONSUMER.fullmatch(group.group):
-            yield from _lost_records(group, unread_partitions)
+            if snapshot.topics is not None:
+                yield from _lost_records(group, unread_partitions)
             if finding := _expiring_records(group, unread_partitions, snapshot) or _displaced_records(
                 group, unread_partitions, snapshot, sizes
             ):
@@ -252,7 +253,9 @@ def _wrong_timestamps(snapshot: Snapshot) -> Iterator[Finding]:
         if unread.since_ms is not None and not is_plausible(unread.since_ms):
             newest[unread.topic] = max(unread.since_ms, newest[unread.topic])
     if newest:
-        is_deleted = any(_cleanup_policy(snapshot, topic) != "compact" for topic in newest)
+        is_deleted = any(
+            _cleanup_policy(snapshot, topic) != "compact" for topic in newest if topic in snapshot.topic_configs
+        )
         facts: dict[str, Fact] = {"topics": names(sorted(newest)), "at": Timestamp(max(newest.values()))}
         message = "Records have wrong timestamps, such as {at}: {topics}."
         message += " Retention deletes them within minutes." if is_deleted else ""

@@ -2,6 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from itertools import chain
 from typing import NamedTuple
 
 from kcli.client.model import Partition, TopicDescription, TopicPartition
@@ -267,7 +268,7 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
     for topic, config in REPLICATION_OF_INTERNAL_TOPICS.items():
         factors = [int(configs[config].value or 0) for configs in snapshot.broker_configs.values() if config in configs]
         factor = max(factors, default=0)
-        if topic not in existing and factor > brokers:
+        if factor > brokers and _is_missing(topic, snapshot):
             facts = {"topic": Name(topic), "factor": factor, "brokers": brokers, "setting": config}
             is_for_groups = topic == "__consumer_offsets"
             message = f"{'Groups' if is_for_groups else 'Transactions'} do not work: "
@@ -276,6 +277,14 @@ def internal(snapshot: Snapshot) -> Iterator[Finding]:
                 "Start the other brokers. If there are none, set {setting}={brokers} in server.properties and restart."
             )
             yield Finding("internal-topics", CRITICAL if is_for_groups else NOTE, message, facts, advice)
+
+
+def _is_missing(topic: str, snapshot: Snapshot) -> bool:
+    """Whether a topic is known not to exist. Log directories also list the topics that this user may not describe."""
+    if snapshot.topics is None or any(description.topic.name == topic for description in snapshot.topics):
+        return False
+    directories = chain(*snapshot.directories.values())
+    return not any(replica.topic == topic for directory in directories for replica in directory.replicas)
 
 
 def _count_registered(snapshot: Snapshot) -> int:

@@ -95,7 +95,7 @@ def _wrong_advertised_address(check: str, message: str, broker: Broker, snapshot
 
 def authentication(snapshot: Snapshot) -> Iterator[Finding]:
     problems = {address: problem for address, problem in snapshot.addresses.items() if problem}
-    problems |= {f"broker {broker}": problem for broker, problem in snapshot.contact_problems.items()}
+    problems |= {f"broker {broker}": problem for broker, problem in sorted(snapshot.contact_problems.items())}
     places_by_problem: dict[ConnectionProblem, list[str]] = {}
     for place, problem in problems.items():
         if problem.kind == NOT_AUTHENTICATED:
@@ -104,7 +104,7 @@ def authentication(snapshot: Snapshot) -> Iterator[Finding]:
         message = "Authentication fails at {places} but succeeds on other brokers: {reason}."
         message = message if snapshot.reachable else "Authentication fails: {reason}."
         yield _original_error("login", message, problem, {"places": places})
-    for broker, expiry_ms in snapshot.certificates.items():
+    for broker, expiry_ms in sorted(snapshot.certificates.items()):
         if expiry_ms - snapshot.now_ms < EXPIRES_SOON_MS:
             facts: dict[str, Fact] = {"broker": broker, "until": Timestamp(expiry_ms)}
             message = "The certificate of broker {broker} expires at {until}; after that, clients cannot connect."
@@ -148,6 +148,8 @@ def brokers(snapshot: Snapshot) -> Iterator[Finding]:
         elif broker in with_replicas:
             message = "Broker {broker} is down and has replicas."
             yield Finding("brokers", severity, message + effects, facts, *_dead_broker_remedy(broker, snapshot))
+        elif snapshot.topics is None:
+            yield Finding("brokers", severity, "Broker {broker} is down.", facts, "Start it.")
         elif not snapshot.topics or snapshot.has_hidden_topics:
             message = "Broker {broker} is down. This user sees no topic with replicas on it."
             yield Finding("brokers", severity, message, facts, "Start it.")

@@ -38,7 +38,7 @@ def skew(snapshot: Snapshot) -> Iterator[Finding]:
     """
     layout = replica_layout(snapshot)
     is_moving = any(topic.moves for topic in snapshot.topics or ())
-    if len(layout.open_brokers) < 2 or not layout.partitions or is_moving:
+    if len(layout.open_brokers) < 2 or not layout.partitions or is_moving or snapshot.has_hidden_topics:
         return
     finding = next(_imbalances(layout), None)
     if finding:

@@ -59,7 +59,7 @@ def reassignments(snapshot: Snapshot) -> Iterator[Finding]:
 
 
 def throttles(snapshot: Snapshot) -> Iterator[Finding]:
-    may_hide_moves = not snapshot.reassignments_known or snapshot.has_hidden_topics
+    may_hide_moves = snapshot.topics is None or not snapshot.reassignments_known or snapshot.has_hidden_topics
     if may_hide_moves or snapshot.has_active_run or any(topic.moves for topic in snapshot.topics or ()):
         return  # the throttles may still be needed
     config_values = {ConfigResource("topic", topic.topic.name): topic.configs for topic in snapshot.topics or ()}
@@ -67,6 +67,8 @@ def throttles(snapshot: Snapshot) -> Iterator[Finding]:
         config_values[ConfigResource("broker", str(broker))] = tuple(broker_configs.values())
     configs = throttle_configs(config_values)
     refills = refill_copies(dict(snapshot.partitions), (), snapshot.alive)
+    if any(refill.topic_partition.topic not in snapshot.topic_configs for refill in refills):
+        return  # unread configs may list a replica that is catching up as throttled
     if throttle_claims.throttles_in_use(configs, (), refills, future_replica_sizes(snapshot.directories)).values(
         configs
     ):
