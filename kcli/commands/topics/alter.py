@@ -10,6 +10,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import Topic
 from kcli.command_line import suggestions
 from kcli.commands.topics import change
+from kcli.commands.topics.describe import query_reassignments
 from kcli.commands.topics.request import AlterRequest
 from kcli.presentation import Presentation
 from kcli.printing import print_message
@@ -26,8 +27,11 @@ def alter(admin: Admin, request: AlterRequest, presentation: Presentation) -> Re
     replicas = plan.parse_assignment(request.replica_assignment) if request.replica_assignment else ()
     chosen = change.choose_topics(admin, request)
     assignments = _assignments(chosen.topics, replicas) if replicas else None
+    growing = [topic for topic in chosen.topics if len(topic.partitions) < partitions]
     # Kafka's script reads no records, and warns of nothing.
-    effects = [] if presentation.is_script else _effects(admin, chosen.topics, partitions)
+    effects = [] if presentation.is_script else render_effects.moved_keys(usage.effects_on_keys(admin, growing))
+    if assignments is None and not presentation.is_script:
+        _warn_of_extra_replicas(admin, growing)
     errors = _grow(admin, chosen, partitions, assignments, effects)
     for topic in chosen.topics:
         if 0 < partitions < len(topic.partitions) and (error := errors.get(topic.name)):
@@ -48,9 +52,17 @@ def _assignments(topics: Sequence[Topic], replicas: Sequence[Sequence[int]]) -> 
     return {topic.name: replicas[len(topic.partitions) :] for topic in topics}
 
 
-def _effects(admin: Admin, topics: Sequence[Topic], partitions: int) -> list[str]:
-    growing = [topic for topic in topics if len(topic.partitions) < partitions]
-    return render_effects.moved_keys(usage.effects_on_keys(admin, growing))
+def _warn_of_extra_replicas(admin: Admin, topics: Sequence[Topic]) -> None:
+    # A reassignment ends once all replicas are in sync, so healthy topics need no request to the controller.
+    if all(len(partition.isr) == len(partition.replicas) for topic in topics for partition in topic.partitions):
+        return
+    moves, _ = query_reassignments(admin)
+    for name, (inflated_factor, factor) in plan.inflated_factors(topics, moves).items():
+        command = suggestions.suggest_command("reassign", "set-rf", "--topic", name, str(factor))
+        print_message(
+            f"Warning: {name} is being reassigned, so new partitions get {inflated_factor} replicas, not {factor}."
+        )
+        print_message(f"To preview the correction after the reassignment: {command}")
 
 
 def _grow(
