@@ -17,7 +17,11 @@ from tests.sim.turns import Turns
 
 
 class Socket(asyncio.Protocol):
-    """A replacement for a non-blocking socket."""
+    """A replacement for a non-blocking socket.
+
+    As with TCP, a closed socket still sends its data. But a response that is unread, or arrives later, resets the
+    connection, which discards what the peer has not read.
+    """
 
     def __init__(self, changed: asyncio.Event) -> None:
         self.received, self.lost, self.sent = bytearray(), False, bytearray()
@@ -28,6 +32,8 @@ class Socket(asyncio.Protocol):
         self.transport = transport
 
     def data_received(self, data: bytes) -> None:
+        if self.lost:
+            self.transport.abort()
         self.received += data
         self._changed.set()
 
@@ -94,11 +100,14 @@ class Selector:
 
     async def send(self) -> None:
         for link, socket in list(self.sockets.items()):
-            if socket.sent and not socket.lost:
+            if socket.sent:
                 socket.transport.write(bytes(socket.sent))
                 socket.sent.clear()
             if socket.lost:
-                socket.transport.abort()
+                if socket.received:
+                    socket.transport.abort()
+                else:
+                    socket.transport.write_eof()
                 if link not in self._keys:
                     del self.sockets[link]
 

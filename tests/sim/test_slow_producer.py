@@ -57,6 +57,8 @@ class Entrance(asyncio.Queue):
     def abort(self):
         self.put_nowait(b"")
 
+    write_eof = abort
+
 
 class Story:
     """A controller, the brokers 1 to 3 with one topic, and a producer that is connected to broker 1."""
