@@ -154,7 +154,7 @@ class Transaction:
 
     def commit(self) -> None:
         """Start the commit, once all records are in the logs. Ends in phase READY; does nothing after a failure."""
-        assert self.phase in (Phase.OPEN, Phase.COMMITTING), (
+        assert self.phase in (Phase.OPEN, Phase.COMMITTING, Phase.DEAD), (
             f"no transaction is open, the producer is {self.phase.name}"
         )
         if not self.failure:
