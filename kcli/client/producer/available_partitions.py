@@ -6,7 +6,6 @@ from kcli.errors import BrokerError, Failure, error_message
 from kcli.text.spelling import did_you_mean
 from kcli_protocol.errors import ErrorCode
 
-MAX_COMPARED = 20_000  # the most topic names that are compared with a mistyped name
 PATIENCE_MS = 1_000  # how long to wait for a topic before notifying the user
 
 
@@ -39,6 +38,7 @@ class AvailablePartitions:
         network = self._network
         start_ms, notice_sent, other_topics = network.now_ms(), False, None
         network.keep_metadata_of({name, *self._known})
+        metadata_ms = network.metadata_at
         while not self._has_partitions(name):
             view = network.topology.topics.get(name)
             error = view.error if view else 0
@@ -57,7 +57,9 @@ class AvailablePartitions:
             if waited_ms > PATIENCE_MS and error and not notice_sent:
                 notice_sent = True
                 network.notice(f"Topic {name} does not exist yet ({error_message(error).rstrip('.')}); waiting for it")
-            network.refresh_metadata()
+            if network.metadata_at != metadata_ms:  # otherwise the last request is still under way
+                metadata_ms = network.metadata_at
+                network.refresh_metadata()
             network.poll(min(self._max_block_ms - waited_ms, PATIENCE_MS))
         if other_topics is not None and name not in other_topics:
             message = f"Topic {name} did not exist and was created."

@@ -6,6 +6,7 @@ partition_queue.py has the rules for order and retries, partition_sender.py enco
 import math
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
+from uuid import UUID
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline import decoding
@@ -92,6 +93,7 @@ class Sender:
         self._index = QueueIndex[PartitionQueue]()
         self._buffer_use = BufferUse()
         self._partition_senders: dict[PartitionQueue, PartitionSender] = {}
+        self._topic_ids: dict[PartitionQueue, UUID] = {}  # that each queue has last sent to
         self._senders_made_for = 0, 0  # the state that the senders were created for
         self._leaderless_since_ms: dict[PartitionQueue, float] = {}  # infinite once the user has been notified
         self._flushing = False
@@ -153,7 +155,7 @@ class Sender:
             if self._flushing and not self._active:
                 # Without acknowledgements no response ends the wait.
                 self._network.flush()
-                if not self._network.has_unsent_data:
+                if self._network.is_safe_to_close:
                     return set()
             self._expire()
             queues = self._index.with_next_timers(now_ms, min(self._configs.linger_ms, self._configs.delivery_ms))
@@ -179,14 +181,17 @@ class Sender:
         return True
 
     def flush(self, timeout_ms: float = math.inf) -> bool:
-        """Send all buffered records, and return whether all Produce responses arrived within `timeout_ms`."""
+        """Send all buffered records, and return whether all Produce responses arrived within `timeout_ms`.
+
+        With acks=0 there are none, so this waits until closing the connections would discard no record.
+        """
         self._flushing = True
         deadline_ms = self._network.now_ms() + timeout_ms
         self._linger_ms = 0.0
         # A queue is active but empty if its records could not be encoded. No response would remove it.
         self._active = {queue: None for queue in self._active if not queue.is_empty}
         try:
-            while self._active or self._network.has_unsent_data:
+            while self._active or not self._network.is_safe_to_close:
                 remaining_ms = deadline_ms - self._network.now_ms()
                 if remaining_ms <= 0:
                     return False
@@ -365,6 +370,9 @@ class Sender:
         if connection is None:
             return None
         topic = network.topology.topics[queue.topic].topic
+        if self._topic_ids.get(queue, topic.id) != topic.id:
+            queue.on_topic_lost()
+        self._topic_ids[queue] = topic.id
         version = min(
             connection.version(ApiKey.PRODUCE), producer_ids.produce_version, TOPIC_IDS - (topic.id == ZERO_UUID)
         )

@@ -42,6 +42,41 @@ def test_first_batch_of_a_producer_is_sent_alone() -> None:
     assert numbers(taken(queue, 1000)) == [(0, 1), (0, 2)]
 
 
+def test_a_batch_that_awaits_a_former_leader_stays_among_the_last_five() -> None:
+    queue = outbox(1, 1, 1, 1, 1, 1)
+    first, *later = taken(queue)
+    queue.on_delivered(later)
+    assert taken(queue) == []
+    queue.on_error(first, NO_RESPONSE.error, 0)
+    assert numbers(taken(queue, 1000)) == [(0, 0)]
+
+
+@pytest.mark.parametrize("error", [ErrorCode.UNKNOWN_TOPIC_ID, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION])
+def test_first_batch_after_an_unknown_topic_is_sent_alone(error: int) -> None:
+    queue = outbox(1, 1)
+    for batch in taken(queue):
+        queue.on_error(batch, error, 0)
+    assert numbers(taken(queue, 1000)) == [(0, 0)]
+
+
+def test_a_late_response_from_a_deleted_topic_says_nothing_about_its_successor() -> None:
+    queue = outbox(1, 1, 1)
+    first = queue.next_batches(0, 1, 0)
+    queue.on_topic_lost()
+    assert taken(queue) == []
+    queue.on_delivered(first)
+    assert numbers(taken(queue)) == [(0, 1)]
+
+
+def test_a_possibly_written_batch_does_not_overtake_others_in_a_recreated_topic() -> None:
+    queue = outbox(1, 1, 1)
+    first, second, third = taken(queue)
+    queue.on_error(first, INVALID_RECORD, 0)
+    queue.on_error(second, ErrorCode.UNKNOWN_TOPIC_ID, 0)
+    queue.on_error(third, NO_RESPONSE.error, 0)
+    assert taken(queue, 1000) == [second]
+
+
 def test_open_batch_is_sent_after_linger_ms() -> None:
     queue = outbox(config=CONFIGS._replace(linger_ms=50))
     queue.open_batch(100, 1000).add(None, b"a", (), 1000)

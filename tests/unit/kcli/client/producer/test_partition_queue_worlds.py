@@ -16,12 +16,27 @@ from tests.support.fake_brokers.partition_queues import CONFIGS, FAILED, ID, INV
 from tests.support.thorough import seeds
 
 
-class World:
-    """A broker and a network with random faults, for one partition queue."""
+class Link:
+    """The connection to one broker."""
 
-    def __init__(self, seed: int, *, forgetful: bool) -> None:
+    def __init__(self) -> None:
+        self.requests: list[tuple[QueuedBatch, bytes, PartitionLog]] = []  # in order; the log stands for the topic id
+        self.responses: list[tuple[QueuedBatch, int]] = []  # on their way back, in order
+
+
+class World:
+    """Two brokers and a network with random faults, for one partition queue.
+
+    The leader moves, and the responses of one broker overtake those of the other. The producer learns of changes late.
+
+    Two limits are left out: a restarted broker that remembers only the last batch, and a topic that is recreated
+    unnoticed, which is possible only if requests have no topic id.
+    """
+
+    def __init__(self, seed: int, *, forgetful: bool = False, recreates: bool = False) -> None:
         self.rng = random.Random(seed)
-        self.log = PartitionLog()
+        self.log = self.known_log = PartitionLog()
+        self.logs = [self.log]  # of each topic that has had this name
         configs = CONFIGS._replace(delivery_ms=10**9, batch_size=200, in_flight=self.rng.randint(1, 5))
         self.index = QueueIndex()
         self.box = outbox(config=configs, known=False, index=self.index)
@@ -29,8 +44,11 @@ class World:
         self.trouble = self.rng.choice([0.0, 0.1, 0.5])
         self.now = 0.0
         self.next_value = 0
-        self.under_way: list[tuple[QueuedBatch, bytes]] = []  # requests on the wire, in order
-        self.connection: list[tuple[QueuedBatch, int]] = []  # responses on their way back, in order
+        self.recreates = recreates
+        self.links = [Link(), Link()]
+        self.leader = self.known_leader = self.links[0]
+        self.load = self.rng.choice([0.1, 0.25])  # with the higher one, the window of requests is usually full
+        self.has_silent_former_leaders = self.rng.random() < 0.5
         self.acknowledged: list[bytes] = []
         self.failed: list[bytes] = []
         self.ids = ID
@@ -48,33 +66,58 @@ class World:
     def step(self, *, adding: bool = True) -> None:
         self.now += self.rng.choice([0, 1, 20, 100])
         draw = self.rng.random()
-        if adding and draw < 0.3:
+        link = self.rng.choice([link for link in self.links if link.requests or link.responses] or self.links)
+        if self.has_silent_former_leaders and link is not self.known_leader:
+            if self.rng.random() < 0.01:
+                self.hang_up(link)  # a request has timed out
+            link = self.known_leader
+        if adding and draw < 0.015:
+            self.change_cluster()
+        elif draw < 0.1:
+            self.refresh_metadata()
+        elif adding and draw < 0.1 + self.load:
             values = [b"%d" % (self.next_value + index) for index in range(self.rng.randint(1, 4))]
             self.next_value += len(values)
             add(self.box, values, self.now)
         elif draw < 0.6:
             self.send()
         elif draw < 0.8:
-            self.arrive()
+            self.arrive(link)
         else:
-            self.respond()
+            self.respond(link)
         assert self.index.due(self.now, linger_ms=0) == ([self.box] if self.box.waiting_count else [])
+
+    def change_cluster(self) -> None:
+        while self.leader.requests and self.rng.random() < 0.9:
+            self.arrive(self.leader)
+        self.leader = self.links[self.leader is self.links[0]]
+        if self.recreates and self.rng.random() < 0.7:
+            self.log = PartitionLog()
+            self.logs.append(self.log)
+        if self.rng.random() < 0.5:
+            self.refresh_metadata()
+
+    def refresh_metadata(self) -> None:
+        self.known_leader = self.leader
+        if self.known_log is not self.log:
+            self.known_log = self.log
+            self.box.on_topic_lost()
 
     def send(self) -> None:
         if self.box.needs_producer_id:
             self.ids += 1
             self.box.set_producer(self.ids, 0)
         for batch in self.box.next_batches(self.now, self.rng.randint(1, 5), linger_ms=0):
-            self.under_way.append((batch, b"".join(batch.pieces(0))))
+            self.known_leader.requests.append((batch, b"".join(batch.pieces(0)), self.known_log))
             self.index.on_sent(self.box)
 
-    def arrive(self) -> None:
+    def arrive(self, link: Link) -> None:
         """Deliver the next request to the broker, which may reject it, or break the connection."""
         if self.rng.random() < self.trouble / 4:
-            return self.hang_up()
-        if not self.under_way:
+            return self.hang_up(link)
+        if not link.requests:
             return None
-        batch, data = self.under_way.pop(0)
+        batch, data, log = link.requests.pop(0)
         if self.forgetful and self.rng.random() < self.trouble / 8:
             self.log.producers.clear()  # all its batches expired, or were deleted
         error = 0
@@ -88,24 +131,29 @@ class World:
                 ]
             )
         if not error:
-            error, _ = self.log.append(data)
+            error = self.append(link, data, log)
             if not error and self.rng.random() < self.trouble:
                 error = self.rng.choice(sorted(UNCERTAIN))
-        self.connection.append((batch, error))
+        link.responses.append((batch, error))
         return None
 
-    def hang_up(self) -> None:
+    def append(self, link: Link, data: bytes, log: PartitionLog) -> int:
+        if log is not self.log:
+            return ErrorCode.UNKNOWN_TOPIC_ID
+        return log.append(data)[0] if link is self.leader else ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+    def hang_up(self, link: Link) -> None:
         """Break the connection: some in-flight requests still reach the broker, and all responses are lost."""
-        for _, data in self.under_way[: self.rng.randint(0, len(self.under_way))]:
-            self.log.append(data)
-        lost = [batch for batch, _ in self.connection] + [batch for batch, _ in self.under_way]
-        self.connection, self.under_way = [], []
+        for _, data, log in link.requests[: self.rng.randint(0, len(link.requests))]:
+            self.append(link, data, log)
+        lost = [batch for batch, *_ in (*link.responses, *link.requests)]
+        link.responses, link.requests = [], []
         for batch in lost:
             self.settle(batch, NO_RESPONSE.error)
 
-    def respond(self) -> None:
-        if self.connection:
-            self.settle(*self.connection.pop(0))
+    def respond(self, link: Link) -> None:
+        if link.responses:
+            self.settle(*link.responses.pop(0))
 
     def settle(self, batch: QueuedBatch, error: int) -> None:
         values = [record.value or b"" for record in own_records(batch.encoded)]
@@ -116,16 +164,18 @@ class World:
             self.failed += values
 
 
-# 3058: a split batch behind a possibly written batch.
-@pytest.mark.parametrize("seed", [*seeds(30, thorough=300), 3058])
-def test_random_faults_never_lose_duplicate_or_reorder_records(seed: int) -> None:
+# 141: later batches overtake one that awaits the former leader.
+@pytest.mark.parametrize("recreates", [False, True], ids=["one topic", "recreated topics"])
+@pytest.mark.parametrize("seed", sorted({*seeds(30, thorough=1000), 141}))
+def test_random_faults_never_lose_duplicate_or_reorder_records(seed: int, recreates: bool) -> None:
     """With any network faults, acknowledged records are in the log once, failed ones at most once, all in order."""
-    world = World(seed, forgetful=False)
+    world = World(seed, recreates=recreates)
     world.run()
-    stored = [value or b"" for value in world.log.values()]
-    assert not [value for value, count in Counter(stored).items() if count > 1]
-    assert set(world.acknowledged) <= set(stored)
-    assert stored == sorted(stored, key=int)
+    for log in world.logs:
+        stored = [value or b"" for value in log.values()]
+        assert not [value for value, count in Counter(stored).items() if count > 1]
+        assert stored == sorted(stored, key=int)
+    assert set(world.acknowledged) <= {value for log in world.logs for value in log.values()}
     assert sorted([*world.acknowledged, *world.failed], key=int) == [b"%d" % i for i in range(world.next_value)]
 
 

@@ -595,3 +595,19 @@ def test_consistent_partitioner_sends_unkeyed_records_to_one_partition() -> None
 def test_partitioner_and_partitioner_class_cannot_both_be_set() -> None:
     with pytest.raises(Failure, match="cannot be set together"):
         ProducerConfig.of({"partitioner": "random", "partitioner.class": ROUND_ROBIN})
+
+
+def test_records_keep_their_order_in_a_topic_whose_recreation_caused_no_error() -> None:
+    """The first batch is too large, so the second could be stored before its halves."""
+    values = [b"%040d" % number for number in range(9)]
+    with LogCluster({"t": 1}, max_message_bytes=300) as cluster, sender(cluster, batch_size="450") as client:
+        client.producer.send("t", None, b"before")
+        client.producer.flush()
+        cluster.add_topic("t", 1)
+        client.network.refresh_metadata()
+        while client.network.topology.topics["t"].topic.id != cluster.ids["t"]:
+            client.producer.poll(100)
+        for value in values:
+            client.producer.send("t", None, value)
+        client.producer.flush()
+        assert cluster.values() == values

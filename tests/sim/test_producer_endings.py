@@ -1,0 +1,104 @@
+"""However a producer ends, it loses no record through its own fault, and reports why it has failed."""
+
+import asyncio
+from dataclasses import replace
+from random import Random
+
+import pytest
+
+from kcli.client.pipeline.client_configs import ProducerConfig
+from kcli.errors import BrokerError
+from kcli_protocol.api_keys import ApiKey
+from kcli_protocol.errors import ErrorCode
+from tests.sim.faulty_broker_world import TOPIC, Plot, World
+
+WITHOUT_ACKS = ProducerConfig.of({"acks": "0"})
+VALUES = [bytes([number]) * 300_000 for number in range(4)]  # more than a connection holds in flight
+
+
+async def test_without_acks_a_response_that_is_due_at_the_exit_discards_no_record():
+    world = World(Plot("produce without acks", "none", "none", bootstrap=(2,)), Random(1))
+    await world.start()
+
+    def produce(network):
+        producer = world.producer(network, WITHOUT_ACKS).producer
+        producer.partitions(TOPIC)
+        network.keep_metadata_of([TOPIC])
+        network.poll(0)
+        for value in VALUES:
+            producer.send(TOPIC, None, value)
+        producer.flush()
+
+    await world.run_client(produce, {})
+    await asyncio.sleep(1)
+    assert world.stored() == VALUES
+
+
+async def test_without_acks_the_exit_does_not_wait_for_a_silent_broker_that_got_no_record():
+    world = World(Plot("produce without acks", "none", "none"), Random(1))
+    await world.start()
+
+    def produce(network):
+        producer = world.producer(network, WITHOUT_ACKS).producer
+        producer.partitions(TOPIC)
+        world.nodes.network.cut("node1", "kcli")
+        network.keep_metadata_of([TOPIC])
+        network.poll(0)
+        producer.send(TOPIC, None, b"last")
+        assert producer.flush(1000)
+        assert network.in_flight == 1
+
+    await world.run_client(produce, {})
+    await asyncio.sleep(1)
+    assert world.stored() == [b"last"]
+
+
+class RejectingCoordinator(World):
+    """Has the transaction protocol of Kafka 3, and responds to one kind of request with an error."""
+
+    rejected_key = error = 0
+
+    def alter(self, broker, key, request, response):
+        if key == ApiKey.API_VERSIONS:
+            return replace(response, finalized_features=())
+        if key == self.rejected_key == ApiKey.ADD_PARTITIONS_TO_TXN:
+            response.results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code = self.error
+        elif key == self.rejected_key:
+            response.error_code = self.error
+        return response
+
+
+@pytest.mark.parametrize(
+    "key", [ApiKey.FIND_COORDINATOR, ApiKey.INIT_PRODUCER_ID, ApiKey.ADD_PARTITIONS_TO_TXN, ApiKey.END_TXN]
+)
+async def test_a_fatal_error_in_any_request_ends_a_transaction_with_its_cause(key):
+    world = RejectingCoordinator(Plot("transaction", "none", "none"), Random(1))
+    world.rejected_key = key
+    await world.start()
+
+    def produce(network):
+        transactions = world.producer(network, ProducerConfig.of({"transactional.id": "x"}, transactions=True))
+        transactions.before_send(network.now_ms())
+        transactions.producer.send(TOPIC, None, b"value")
+        try:
+            transactions.finish()
+        finally:
+            assert BrokerError(world.error).message in transactions.abort().notice
+
+    for error in (ErrorCode.PRODUCER_FENCED, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED):
+        world.error = error
+        with pytest.raises(BrokerError) as raised:
+            await world.run_client(produce, {})
+        assert raised.value.code == error
+
+
+async def test_a_slow_first_metadata_response_causes_no_second_request():
+    world = World(Plot("produce", "none", "none"), Random(1))
+    await world.start()
+
+    def produce(network):
+        world.nodes.network.delay_range = (0.6, 0.6)
+        world.producer(network, WITHOUT_ACKS).producer.partitions(TOPIC)
+        assert network.in_flight == 0
+
+    await world.run_client(produce, {})
