@@ -30,9 +30,9 @@ MACHINES: dict[str, dict[str, list[str]]] = {
         "docs/guides/topics.md": [
             r"^Created topic fares\.\nCreated topic tips\.$",
             r"^rides +3 +1 +1000 ",
-            r"^Target: 1000 records",
             r"^Would delete topic tips ",
             r"^Topic: rides\t.*PartitionCount: 6\t.*retention\.ms=604800000",
+            r"^Target: 1000 records",
         ],
         "docs/guides/schema-registry.md": [
             r"^purchases-value +AVRO +2 +3 +BACKWARD$",
