@@ -69,7 +69,7 @@ class PartitionState:
         self.position_epoch = self.fetched_epoch = NO_EPOCH
         # The last epoch whose leader is known to have the records before `next_fetch`
         self.leader_epoch = NO_EPOCH
-        # For each epoch, the offset of the first fetch that has ended in it
+        # For each epoch, the first offset that was fetched in it
         self.epoch_starts: dict[int, int] = {}
         # For BY_DURATION: where to start if no record is new enough. It is looked up first, so that no record is missed
         self.end_before_lookup: int | None = None

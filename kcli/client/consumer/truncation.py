@@ -91,6 +91,18 @@ def first_lost_offset(position: LogPosition, end: EpochEnd) -> int | None:
     return end.offset if end.offset < position.offset else None
 
 
+def epoch_starts(records: memoryview, offset: int, last_epoch: int) -> dict[int, int]:
+    """Return where each leader epoch begins in the batches that were fetched from `offset` on."""
+    starts: dict[int, int] = {}
+    at = 0
+    while last_epoch not in starts:
+        head = batch.header(records, at)
+        starts.setdefault(head.partition_leader_epoch, offset)
+        offset = max(offset, head.next_offset)
+        at += head.size
+    return starts
+
+
 OnEnds = Callable[[Mapping[TopicPartition, EpochEnd]], None]
 
 

@@ -84,6 +84,13 @@ def read_two_epochs(cluster: LogCluster, consumer) -> None:
     consumer.until(T0, 60)
 
 
+def test_the_loss_of_a_whole_epoch_repeats_no_records_that_were_fetched_with_it() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
+        read_two_epochs(cluster, consumer)
+        cluster.elect_unclean(T0, 50, [batch(NEW)])
+        assert consumer.until(T0, 90) == NEW
+
+
 def test_epoch_removed_by_compaction_is_not_reported_as_truncation() -> None:
     with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
         read_two_epochs(cluster, consumer)
