@@ -84,6 +84,13 @@ def send_heartbeat(sim: ConsumerGroupSimulation, rng: Random) -> None:
         poll_or_reset(sim, rng.choice(list(sim.clients.values())), revoke=rng.random() < 0.7)
 
 
+def revoke_some(sim: ConsumerGroupSimulation, rng: Random) -> None:
+    """Each member gives up any subset of the partitions that it must revoke, and reports the others as its own."""
+    for client in sim.clients.values():
+        client.owned -= {partition for partition in sorted(client.owned - client.assigned) if rng.random() < 0.5}
+        poll_or_reset(sim, client, revoke=False)
+
+
 EVENTS = {
     add_member: 8,
     crash: 3,
@@ -93,6 +100,7 @@ EVENTS = {
     lose_an_append: 4,
     wait: 4,
     subscribe: 3,
+    revoke_some: 10,
     send_heartbeat: 67,
 }
 
