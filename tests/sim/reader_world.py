@@ -2,27 +2,34 @@
 
     report = run(seed)      # raises AssertionError on a violation; the same seed gives the same event order
 
-The brokers and the console consumer run production code; the network and the output pipe are simulated. At the end
-every record must have been printed exactly once. Duplicates are allowed only if a coordinator crashed during a
-rebalance and lost its members, which then cannot commit what they printed last.
+The brokers and the console consumer run production code; the network and the output pipe are simulated. The seed
+chooses whether members are static or select different topics, what happens to the topics (reader_topics.py), and
+whether an application commits offsets for the group in transactions.
+
+After each life of a member, it has printed only what it selected, and the group has committed only what was printed.
+The last members must catch up while they run, because one more rebalance would heal a stall. In the end, every record
+has been printed exactly once; reader_judge.py names the exceptions.
 
 With every fourth seed, partitions also move between brokers, and decoding a batch can outlast the session timeout.
 The fetcher's index of partitions is checked before each poll.
 """
 
 import asyncio
+import re
 import signal
-from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, field
 from errno import EPIPE
 from functools import partial
+from math import inf
 from random import Random
-from typing import Any
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.group.group_configs import PACKAGE, GroupConfig
+from kcli.client.consumer.group.group_requests import read_committed_offsets
 from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.nonblocking_output import pipe_portion
 from kcli.client.pipeline.stop_signals import Stopped
@@ -31,31 +38,39 @@ from kcli.commands.console_consumer.read_range import ReadRange
 from kcli.records.plan.console import StartOffset
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.render.console import Text
-from kcli.system.standard_streams import PIPE_BUF
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.errors import ErrorCode
-from kcli_protocol.messages import alter_partition_reassignments as reassignments
-from kcli_protocol.messages import produce
-from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
-from kcli_protocol.messages.list_partition_reassignments import ListPartitionReassignmentsRequest
-from kcli_protocol.records.batch import Record
-from kcli_protocol.records.build import build
-from tests.sim.doors import BIRTH_MS
+from kcli_protocol.messages.offset_fetch import OffsetFetchRequest
+from tests.sim.actors import Place
+from tests.sim.client import Broken
 from tests.sim.kcli_network import SimNetwork
 from tests.sim.loop import simulate
 from tests.sim.nodes import PORT, SimNodes
+from tests.sim.reader_judge import BEYOND_THE_END, Judge
+from tests.sim.reader_topics import Topics
 from tests.sim.story import no_trace
 from tests.sim.turns import Turns
+from tests.sim.txn_client import Hosts, TxnClient
 from tests.support.fake_brokers.readers import check_index
 from tests.support.servers.nodes import SLOW_FENCING
 
 TOPIC, PARTITIONS = "t", 4
 PIPE_BYTES = 1 << 16
-# A line, with its number and line feed, fits into one atomic write. A longer one may be cut short and printed again.
-PADDINGS = (1, 90, min(900, PIPE_BUF - 7))
+ALL_TOPICS = TopicSelection(include=re.compile("[tu].*"))
+SELECTIONS = (
+    TopicSelection((TOPIC,)),
+    TopicSelection(("u",)),
+    TopicSelection((TOPIC, "u")),
+    TopicSelection(include=re.compile("t.*")),
+    ALL_TOPICS,
+)
+NO_LIMIT = 1 << 60
+CATCH_UP_S = 30
 PROPERTIES = {
     "offsets.topic.num.partitions": "1",
     "offsets.topic.replication.factor": "1",
+    "transaction.state.log.num.partitions": "1",
+    "transaction.state.log.replication.factor": "1",
+    "transaction.state.log.min.isr": "1",
     "group.initial.rebalance.delay.ms": "300",
     "group.min.session.timeout.ms": "1000",
     "group.consumer.min.session.timeout.ms": "1000",
@@ -100,6 +115,7 @@ class Pipe:
         self._turns, self._rng, self._quick = turns, rng, quick
         self._loop = asyncio.get_running_loop()
         self.taken = bytearray()
+        self.line_count = 0
         self._held, self._at = 0.0, self._loop.time()
         self._rate, self._until = 1e9, 0.0
         self.is_closed = False
@@ -128,6 +144,7 @@ class Pipe:
                 raise OSError(EPIPE, "gone")
             part = pipe_portion(data[done:])
             self.taken += part
+            self.line_count += bytes(part).count(b"\n")
             self._held += len(part)
             done += len(part)
         return done
@@ -147,192 +164,225 @@ class SlowText(Text):
         return records
 
 
+@dataclass(eq=False)
+class Life:
+    """One run of the console consumer."""
+
+    selection: TopicSelection
+    slot: str = ""  # the group.instance.id of a static member
+    reset: str = "earliest"
+    timeout_ms: float = inf
+    max_messages: int = NO_LIMIT
+    signal_s: float = inf
+    until_end: bool = False
+    is_slow: bool = False
+    notices: list[str] = field(default_factory=list)
+
+
 class World:
     def __init__(self, seed: int, trace: Callable[[str], None]) -> None:
-        self.rng, self.report, self._trace = Random(seed), Report(seed), trace
+        self.rng = rng = Random(seed)
+        self.report = Report(seed)
         self._loop = asyncio.get_running_loop()
-        shape = self.rng.choice([{"combined": 1}, {"combined": 1, "brokers": 2}])
-        # With slow fencing, a killed broker is usually back before its partitions have lost their leader.
-        fencing = SLOW_FENCING if seed % 4 == 3 else {}
-        self.nodes = SimNodes(self.rng, **shape, properties=PROPERTIES | fencing)
-        self._manner = self.rng.choice(MANNERS)
-        self._fragile, self._static = self.rng.random() < 0.3, self.rng.random() < 0.2
+        self._trace = lambda text: trace(f"{self._loop.time():9.3f} {text}")
+        shape = rng.choice([{"combined": 1}, {"combined": 1, "brokers": 2}])
         self._is_busy = seed % 4 == 3
-        self.expected: list[bytes] = []
-        self.printed = bytearray()
-        self._clients, self._forgotten = 0, False
+        # With slow fencing, a killed broker is usually back before its partitions have lost their leader.
+        self.nodes = SimNodes(rng, **shape, properties=PROPERTIES | (SLOW_FENCING if self._is_busy else {}))
+        self.topics = topics = Topics(self.nodes, self._trace)
+        self._judge = Judge(topics)
+        self._manner = rng.choice(MANNERS)
+        self._static = rng.random() < 0.4
+        self._grows = rng.random() < 0.6
+        self._has_transactions = rng.random() < 0.4
+        self._selections = rng.sample(SELECTIONS, rng.randint(1, 3))
+        faults = [fault for fault in (topics.restart_broker, topics.corrupt, topics.truncate) if rng.random() < 0.3]
+        self._changes = faults + ([topics.add_partition, topics.add_topic] if self._grows else [])
+        self._running: dict[Life, Pipe] = {}
+        self._changing = asyncio.Lock()  # no broker crashes during a transaction, whose result must be certain
+        self._starting = asyncio.Lock()
 
     async def run(self) -> Report:
+        self._trace(f"members have {self._manner}, and are {'static' if self._static else 'dynamic'}")
         await self.nodes.up()
-        await self.create_topic()
-        first = await self.fill(self.rng.randint(50, 3_000))
+        await self.topics.create(TOPIC, PARTITIONS)
+        await self.topics.create("u", 2)
+        await self.topics.fill(self.rng.randint(50, 3_000))
         # Later consumers may reset to the latest offset if the first one has not committed offsets.
-        await self._run_consumer(
-            Pipe(Turns(), self.rng, quick=True), "earliest", timeout_ms=30_000, max_messages=1, stop_s=1e9
-        )
-        slots = self.rng.randint(1, 3)
-        ends = self._loop.time() + 60
-        more = asyncio.ensure_future(self._trickle(ends))
-        await asyncio.gather(*(self._slot(str(number), ends) for number in range(slots)))
-        await more
-        while True:
-            before = len(self.printed)
-            await self._run_consumer(
-                Pipe(Turns(), self.rng, quick=True), "latest", timeout_ms=20_000, max_messages=1 << 60, stop_s=1e9
-            )
-            if len(self.printed) == before:
-                break
-        self._judge()
-        assert self.report.records > first
+        await self._live(Life(ALL_TOPICS, timeout_ms=30_000, max_messages=1))
+        last_lives = [Life(self.rng.choice(self._selections), str(slot)) for slot in range(self.rng.randint(1, 3))]
+        ends = self._loop.time() + 50
+        await asyncio.gather(self._change_and_catch_up(last_lives), *(self._slot(life, ends) for life in last_lives))
+        while await self._live(Life(ALL_TOPICS, reset=self._reset("latest"), timeout_ms=12_000)):
+            self._trace("the group had more to print")
+        lost = self._judge.unprinted([ALL_TOPICS])
+        assert not lost, f"never printed: {self._judge.describe(lost)}"
+        self._judge.check_repeats()
+        self.report.records = len(self.topics.partition_of)
+        self.report.crashes = self.topics.crashes
         return self.report
 
-    def _judge(self) -> None:
-        counts = Counter(bytes(self.printed).splitlines())
-        missing = [line[:6] for line in self.expected if line not in counts]
-        twice = [line[:6] for line, count in counts.items() if count > 1]
-        unexpected = [line[:20] for line in counts.keys() - {*self.expected}]
-        context = f"seed {self.report.seed}, {self._manner}"
-        assert not missing, f"{context}: {len(missing)} of {len(self.expected)} are lost: {missing[:5]}"
-        assert not unexpected, f"{context}: printed in part: {unexpected[:5]}"
-        assert self._forgotten or not twice, (
-            f"{context}: {len(twice)} of {len(self.expected)} are printed twice: {twice[:5]}"
-        )
-        self.report.records = len(self.expected)
+    # --- the cluster
 
-    # --- the topic
-
-    async def create_topic(self) -> None:
-        client = self.nodes.client(0)
-        client.use_newest(ApiKey.CREATE_TOPICS)
-        response = await client.call(
-            ApiKey.CREATE_TOPICS, CreateTopicsRequest([CreatableTopic(TOPIC, PARTITIONS, 1)], 5000)
-        )
-        assert response.topics[0].error_code == ErrorCode.NONE
-        client.disconnect()
-
-    async def _trickle(self, ends: float) -> None:
-        while self._loop.time() < ends:
+    async def _change_and_catch_up(self, last_lives: list[Life]) -> None:
+        """Change the topics until about when the last members have started, and stop these once they have caught up."""
+        while not self._running.keys() >= {*last_lives} or self.rng.random() < 0.3:
             await asyncio.sleep(self.rng.uniform(0.5, 8))
-            if self._fragile and self.rng.random() < 0.2:
-                await self._restart(self.rng.randrange(len(self.nodes.nodes)))
-            if self._is_busy:
-                await self._move(self.rng.randrange(PARTITIONS), self.rng.choice(self.nodes.brokers))
-            await self.fill(self.rng.randint(1, 300))
+            async with self._changing:
+                if self._is_busy:
+                    await self.topics.move()
+                await self.topics.fill(self.rng.randint(1, 300))
+                for change in self._changes:
+                    if self.rng.random() < 0.25:
+                        await change()
+        deadline_s = self._loop.time() + CATCH_UP_S
+        while stalled := self._unprinted(*(life.selection for life in last_lives)):
+            assert self._loop.time() < deadline_s, f"the running members do not read {self._judge.describe(stalled)}"
+            await asyncio.sleep(1)
+        for life in last_lives:
+            life.signal_s = self._loop.time()
 
-    async def _move(self, partition: int, broker: int) -> None:
-        """Give a partition another leader, and wait for that: a Produce request must not be repeated."""
-        self._trace(f"{self._loop.time():9.3f} partition {partition} moves to broker {broker}")
-        client = self.nodes.client(0)
-        client.use_newest(ApiKey.ALTER_PARTITION_REASSIGNMENTS)
-        client.use_newest(ApiKey.LIST_PARTITION_REASSIGNMENTS)
-        topic = reassignments.ReassignableTopic(TOPIC, [reassignments.ReassignablePartition(partition, [broker])])
-        await client.call(
-            ApiKey.ALTER_PARTITION_REASSIGNMENTS, reassignments.AlterPartitionReassignmentsRequest(topics=[topic])
-        )
-        is_moving = True
-        while is_moving:
-            await asyncio.sleep(0.5)
-            response = await client.call(ApiKey.LIST_PARTITION_REASSIGNMENTS, ListPartitionReassignmentsRequest())
-            is_moving = bool(response.topics)
-        client.disconnect()
-        await asyncio.sleep(1)  # for the brokers' metadata
+    async def _commit_in_transaction(self, is_pending: asyncio.Event) -> None:
+        """As an application, process the rest of a partition, or commit a wrong offset. Members may join meanwhile."""
+        async with self._changing:
+            partition, log = self.rng.choice([*self.topics.logs.items()])
+            offset = self.rng.choice([len(log), len(log), BEYOND_THE_END])
+            commits = self.rng.random() < 0.8
+            hosts = Hosts(self.nodes.client, lambda: 0)
+            client = TxnClient(self.rng, hosts, "application", 2, leader=None, topic_id=None, now_ms=None)
+            await client.init()
+            await client.commit_offset("g", Place(*partition), offset)
+            self._trace(f"offset {offset} of {partition} is pending, and is {'committed' if commits else 'aborted'}")
+            if commits and offset != BEYOND_THE_END:
+                self._judge.on_transaction(log)
+            is_pending.set()
+            await asyncio.sleep(self.rng.uniform(0, 2.7))
+            await client.end(commits)
+            hosts.close()
 
-    async def _restart(self, node: int) -> None:
-        """Kill a broker, possibly the coordinator, and start it again."""
-        self._trace(f"{self._loop.time():9.3f} broker {node} is killed")
-        self.report.crashes += 1
-        self.nodes.crash(node)
-        await asyncio.sleep(self.rng.uniform(0.1, 3))
-        self.nodes.launch(node)
-        await self.nodes.ready(node)
-
-    async def fill(self, count: int) -> int:
-        """Produce `count` records to random partitions, and return the total produced so far."""
-        while count > 0:
-            size = min(count, self.rng.choice([1, 3, 40, 400]))
-            lines = [b"%06d%s" % (len(self.expected) + n, b"x" * self.rng.choice(PADDINGS)) for n in range(size)]
-            now = BIRTH_MS + int(self._loop.time() * 1000)
-            data = build([Record(0, now, None, line) for line in lines], codec=self.rng.choice([0, 0, 1, 4]))
-            index = self.rng.randrange(PARTITIONS)
-            partitions = [produce.PartitionProduceData(index, bytes(data))]
-            request = produce.ProduceRequest(
-                None, -1, 5000, [produce.TopicProduceData(TOPIC, partition_data=partitions)]
-            )
-            self.expected += lines
-            await self._write(request)
-            count -= size
-        return len(self.expected)
-
-    async def _write(self, request: produce.ProduceRequest) -> None:
-        """Send the Produce request to each broker in turn until the partition leader accepts it."""
-        for turn in range(1_000):
-            client = self.nodes.client(self.nodes.brokers[turn % len(self.nodes.brokers)])
-            client.use(ApiKey.PRODUCE, 9)  # this version identifies topics by name
-            response = await client.call(ApiKey.PRODUCE, request)
-            client.disconnect()
-            if not response.responses[0].partition_responses[0].error_code:
-                return
-            await asyncio.sleep(0.01)
-        raise AssertionError("nobody leads it")
+    async def _committed_offsets(self) -> dict[TopicPartition, int]:
+        """Ask each broker in turn until the coordinator responds."""
+        for node in 100 * self.nodes.brokers:
+            client = self.nodes.client(node)
+            client.use(ApiKey.OFFSET_FETCH, 7)
+            with suppress(Broken):  # the broker is down
+                response = await client.call(ApiKey.OFFSET_FETCH, OffsetFetchRequest("g", None))
+                client.disconnect()
+                error, offsets = read_committed_offsets(response)
+                if not error:
+                    return offsets
+            await asyncio.sleep(0.2)
+        raise AssertionError("the group has no coordinator")
 
     # --- the readers
 
-    async def _slot(self, name: str, ends: float) -> None:
-        """Run consumers one after another until `ends`; static members all use `name` as their group.instance.id."""
-        while self._loop.time() < ends:
+    async def _slot(self, last_life: Life, ends: float) -> None:
+        """Run consumers one after another until `ends`, and then the last one, which is restarted if it fails."""
+        while self._loop.time() < last_life.signal_s:
             await asyncio.sleep(self.rng.uniform(0, 5))
-            stop_s = self.rng.choice([1e9, self.rng.uniform(0.1, 5), self.rng.uniform(1, 30)])
-            max_messages = self.rng.choice([1 << 60, self.rng.randint(1, 1_000)])
-            timeout = self.rng.choice([1_000, 5_000, 20_000])
-            reset = self.rng.choice(["earliest", "latest"])
-            await self._run_consumer(
-                Pipe(Turns(), self.rng), reset, name, timeout_ms=timeout, max_messages=max_messages, stop_s=stop_s
-            )
+            transactions = []
+            async with self._starting:
+                # A member that already has the partition would rightly ignore the transaction.
+                if self._has_transactions and not self._running and self.rng.random() < 0.6:
+                    is_pending = asyncio.Event()
+                    transactions.append(asyncio.ensure_future(self._commit_in_transaction(is_pending)))
+                    async with asyncio.timeout(60):
+                        await is_pending.wait()
+            await self._live(self._short_life(last_life.slot, ends) if self._loop.time() < ends else last_life)
+            await asyncio.gather(*transactions)
 
-    async def _run_consumer(
-        self, pipe: Pipe, reset: str, instance: str = "", *, timeout_ms: float, max_messages: int, stop_s: float
-    ) -> None:
-        turns, loop = pipe._turns, self._loop
-        self._clients += 1
+    def _short_life(self, slot: str, ends: float) -> Life:
+        rng = self.rng
+        now_s = self._loop.time()
+        return Life(
+            rng.choice(self._selections),
+            slot,
+            reset=self._reset(rng.choice(["earliest", "latest"])),
+            timeout_ms=rng.choice([1_000, 5_000, 20_000]),
+            max_messages=rng.choice([NO_LIMIT, rng.randint(1, 1_000)]),
+            signal_s=min(now_s + rng.choice([inf, rng.uniform(0.1, 5), rng.uniform(1, 30)]), ends + rng.uniform(0, 15)),
+            until_end=rng.random() < 0.3,
+            is_slow=True,
+        )
+
+    def _reset(self, preferred: str) -> str:
+        """With `latest`, a member rightly skips the first records of an added partition."""
+        return "earliest" if self._grows else preferred
+
+    def _collect_output(self) -> None:
+        for life, pipe in self._running.items():
+            self._judge.on_output(life.selection, pipe.taken)
+
+    def _unprinted(self, *selections: TopicSelection) -> set[bytes]:
+        self._collect_output()
+        return self._judge.unprinted(selections)
+
+    async def _live(self, life: Life) -> int:
+        """Run a consumer, judge it, and return how many records it has printed."""
         self.report.lives += 1
-        name, until = f"reader{self._clients}", loop.time() + stop_s
-        configs = {**self._manner, "max.poll.interval.ms": str(self.rng.choice([4_000, 300_000]))}
-        if instance and self._static:
-            configs["group.instance.id"] = instance
-        group = GroupConfig.of({**configs, "auto.offset.reset": reset}, "g")
-        connection = Connection((("node0", PORT),), configs)
-        network = SimNetwork(
-            turns, self.nodes.network.host(name), connection, self.rng, notice=partial(self._on_notice, name)
-        )
-
-        def check() -> None:
-            if loop.time() >= until:
-                raise Stopped(signal.SIGTERM)
-
-        def work() -> Any:
-            with network:
-                network.start()
-                task = read_task(timeout_ms, max_messages, group)
-                if self._is_busy and instance:
-                    task = task._replace(formatter=SlowText(turns))
-                member = group_reader.MemberReader(task, network, group, pipe, check, self.rng.randbytes)
-                network.before_poll = partial(check_index, member._fetcher)
-                return member.run()
-
-        self._trace(
-            f"{loop.time():9.3f} {name} begins: most {max_messages}, timeout {timeout_ms}, stops at {until:.1f}"
-        )
+        name = f"reader{self.report.lives}"
+        pipe = self._running[life] = Pipe(Turns(), self.rng, quick=not life.is_slow)
+        backlog = self._unprinted(life.selection)
+        self._trace(f"{name} begins: {life}")
         try:
-            await turns.run(work)
+            exit_code = await self._run_consumer(name, life, pipe)
         except Stopped:
             self.report.signals += 1
-        self._trace(f"{loop.time():9.3f} {name} ends with {pipe.taken.count(10)} lines")
-        self.printed += pipe.taken
+            exit_code = 128 + signal.SIGTERM
+        self._trace(f"{name} ends with {pipe.line_count} lines, and exit code {exit_code}")
+        backlog &= self._unprinted(life.selection)
+        assert not self._running.pop(life).taken, "a record was printed in part"
+        is_shared = any("is left to other members" in notice for notice in life.notices)
+        if life.until_end and exit_code == 0 and pipe.line_count < life.max_messages and not is_shared:
+            assert not backlog, f"--until latest succeeded without {self._judge.describe(backlog)}"
+        offsets = await self._committed_offsets()
+        self._collect_output()
+        self._judge.check_commits(offsets)
+        return pipe.line_count
 
-    def _on_notice(self, name: str, text: str) -> None:
+    async def _run_consumer(self, name: str, life: Life, pipe: Pipe) -> int:
+        turns = pipe._turns
+        configs = {**self._manner, "max.poll.interval.ms": str(self.rng.choice([4_000, 300_000]))}
+        if life.slot and self._static:
+            configs["group.instance.id"] = life.slot
+        if self._grows:
+            configs["metadata.max.age.ms"] = str(self.rng.choice([2_000, 10_000]))
+        group = GroupConfig.of({**configs, "auto.offset.reset": life.reset}, "g")
+        task = read_task(life.timeout_ms, life.max_messages, group)
+        task = task._replace(selection=life.selection, until_end=life.until_end)
+        if self._is_busy and life.is_slow:
+            task = task._replace(formatter=SlowText(turns))
+        connection = Connection((("node0", PORT),), configs)
+        notice = partial(self._on_notice, name, life)
+        network = SimNetwork(turns, self.nodes.network.host(name), connection, self.rng, notice=notice)
+        assignment = frozenset[TopicPartition]()
+
+        def check() -> None:
+            if self._loop.time() >= life.signal_s:
+                raise Stopped(signal.SIGTERM)
+
+        def observe(consumer: group_reader.MemberReader) -> None:
+            nonlocal assignment
+            check_index(consumer._fetcher)
+            member = consumer.printer.member
+            for partition in member.assignment - assignment:
+                self._judge.start_offsets[partition].add(member.position(partition))
+            assignment = member.assignment
+
+        def work() -> int:
+            with network:
+                network.start()
+                consumer = group_reader.MemberReader(task, network, group, pipe, check, self.rng.randbytes)
+                network.before_poll = partial(observe, consumer)
+                return consumer.run()
+
+        return await turns.run(work)
+
+    def _on_notice(self, name: str, life: Life, text: str) -> None:
+        life.notices.append(text)
         self.report.left += "max.poll.interval.ms" in text
-        self._forgotten |= self.report.crashes > 0 and "has removed this member" in text
-        self._trace(f"{self._loop.time():9.3f} {name}: {text}")
+        self._judge.has_lost_members |= self.topics.crashes > 0 and "has removed this member" in text
+        self._trace(f"{name}: {text}")
 
 
 def read_task(timeout_ms: float, max_messages: int, group: GroupConfig) -> reader.ReadTask:
@@ -357,4 +407,8 @@ def run(seed: int, trace: Callable[[str], None] = no_trace) -> Report:
     async def main() -> Report:
         return await World(seed, trace).run()
 
-    return simulate(main(), Random(seed))
+    try:
+        return simulate(main(), Random(seed))
+    except AssertionError as error:
+        error.add_note(f"in the reader world of seed {seed}")
+        raise

@@ -30,7 +30,7 @@ from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import incremental_alter_configs as alter_configs
 from tests.sim.kcli_network import SimNetwork
 from tests.sim.nodes import PORT
-from tests.sim.reader_world import CLASSIC, TOPIC, Pipe, SlowText, World, read_task
+from tests.sim.reader_world import CLASSIC, PARTITIONS, TOPIC, Pipe, SlowText, World, read_task
 from tests.sim.story import no_trace
 from tests.sim.turns import Turns
 
@@ -85,9 +85,10 @@ class Group:
 
     async def start(self, max_batch_records=RECORDS):
         await self.world.nodes.up()
-        await self.world.create_topic()
+        await self.world.topics.create(TOPIC, PARTITIONS)
         for _ in range(RECORDS // max_batch_records):
-            await self.world.fill(max_batch_records)
+            await self.world.topics.fill(max_batch_records)
+        self.lines = [*self.world.topics.partition_of]
         return self
 
     async def run(self, work):
@@ -113,7 +114,7 @@ class Group:
         await self.run(work)
         events = [json.loads(line) for line in capfd.readouterr().out.splitlines()]
         values = [event["value"].encode() for event in events if event["name"] == "record_data"]
-        assert sorted(values) == self.world.expected
+        assert sorted(values) == self.lines
         return events
 
     async def consume(self, signal_after_s=inf, **changes):
@@ -137,7 +138,7 @@ class Group:
 @protocols
 async def test_slowly_decoded_records_are_printed_once_and_committed(protocol):
     group = await Group(protocol).start()
-    assert sorted(await group.consume(formatter=SlowText(group.turns))) == group.world.expected
+    assert sorted(await group.consume(formatter=SlowText(group.turns))) == group.lines
     assert await group.consume() == []
 
 
@@ -153,7 +154,7 @@ async def test_a_signal_stops_a_busy_member_which_commits_what_it_has_written(pr
     group = await Group(protocol).start()
     first = await group.consume(signal_after_s=13, formatter=SlowText(group.turns))
     assert 0 < len(first) < RECORDS
-    assert sorted(first + await group.consume()) == group.world.expected
+    assert sorted(first + await group.consume()) == group.lines
 
 
 @protocols
@@ -228,5 +229,5 @@ async def test_a_slow_console_share_consumer_prints_and_accepts_each_record_once
             assert ShareGroupReader(task, network, DeferredStop(network.wake)).run() == 0
 
     await group.run(work)
-    assert sorted(capfdbinary.readouterr().out.splitlines()) == group.world.expected
+    assert sorted(capfdbinary.readouterr().out.splitlines()) == group.lines
     assert group.notices == [f"Processed a total of {RECORDS} messages"]
