@@ -42,22 +42,22 @@ class Topics:
     async def add_topic(self) -> None:
         name = f"t{len(self.logs)}"
         await self.create(name, 1)
-        await self._append(TopicPartition(name, 0), 3)
+        await self.append(TopicPartition(name, 0), 3)
 
-    async def add_partition(self) -> None:
-        name = self._rng.choice([*self.logs]).topic
+    async def add_partition(self, name: str | None = None) -> None:
+        name = name or self._rng.choice([*self.logs]).topic
         added = TopicPartition(name, sum(partition.topic == name for partition in self.logs))
         self._trace(f"{added} is added")
         request = CreatePartitionsRequest([CreatePartitionsTopic(name, added.partition + 1, None)], 5000)
         assert (await self._call(ApiKey.CREATE_PARTITIONS, request)).results[0].error_code == ErrorCode.NONE
         self.logs[added] = []
-        await self._append(added, 3)
+        await self.append(added, 3)
 
     async def fill(self, count: int) -> None:
         """Produce `count` records to random partitions."""
         while count > 0:
             size = min(count, self._rng.choice([1, 3, 40, 400]))
-            await self._append(self._rng.choice([*self.logs]), size)
+            await self.append(self._rng.choice([*self.logs]), size)
             count -= size
 
     async def move(self) -> None:
@@ -110,15 +110,13 @@ class Topics:
         self.truncations.append((partition, lost))
         del self.logs[partition][lost.start :]
         await self._start(node)
-        await self._append(partition, self._rng.randint(1, 2 * len(lost)))
-
-    def leader(self, partition: TopicPartition) -> int:
-        return self._nodes[0].broker.image.topics[partition.topic].partitions[partition.partition].replicas[0]
+        await self.append(partition, self._rng.randint(1, 2 * len(lost)))
 
     def _any_segment(self) -> tuple[TopicPartition, int, str]:
         """Return a partition that has records, its broker, and the path of its only segment."""
         partition = self._rng.choice([partition for partition, log in self.logs.items() if log])
-        return partition, self.leader(partition), f"{DATA}/{partition}/{0:020}.log"
+        (node,) = self._nodes[0].broker.image.topics[partition.topic].partitions[partition.partition].replicas
+        return partition, node, f"{DATA}/{partition}/{0:020}.log"
 
     def _kill(self, node: int) -> None:
         self._trace(f"broker {node} is killed")
@@ -137,7 +135,7 @@ class Topics:
         client.disconnect()
         return response
 
-    async def _append(self, partition: TopicPartition, count: int) -> None:
+    async def append(self, partition: TopicPartition, count: int) -> None:
         """Send a batch to each broker in turn until the partition's leader accepts it."""
         lines = [b"%06d%s" % (len(self.partition_of) + n, b"x" * self._rng.choice(PADDINGS)) for n in range(count)]
         self.partition_of |= dict.fromkeys(lines, partition)

@@ -248,17 +248,15 @@ class World:
             partition, log = self.rng.choice([*self.topics.logs.items()])
             offset = self.rng.choice([len(log), len(log), BEYOND_THE_END])
             commits = self.rng.random() < 0.8
-            hosts = Hosts(self.nodes.client, lambda: 0)
-            client = TxnClient(self.rng, hosts, "application", 2, leader=None, topic_id=None, now_ms=None)
-            await client.init()
+            client = await application(self.nodes)
             await client.commit_offset("g", Place(*partition), offset)
             self._trace(f"offset {offset} of {partition} is pending, and is {'committed' if commits else 'aborted'}")
             if commits and offset != BEYOND_THE_END:
                 self._judge.on_transaction(log)
             is_pending.set()
-            await asyncio.sleep(self.rng.uniform(0, 2.7))
+            await asyncio.sleep(self.rng.uniform(0, 6))
             await client.end(commits)
-            hosts.close()
+            client.hosts.close()
 
     async def _committed_offsets(self) -> dict[TopicPartition, int]:
         """Ask each broker in turn until the coordinator responds."""
@@ -383,6 +381,14 @@ class World:
         self.report.left += "max.poll.interval.ms" in text
         self._judge.has_lost_members |= self.topics.crashes > 0 and "has removed this member" in text
         self._trace(f"{name}: {text}")
+
+
+async def application(nodes: SimNodes) -> TxnClient:
+    """Return a transactional producer that commits offsets, and writes no records."""
+    hosts = Hosts(nodes.client, any_broker=lambda: 0)
+    client = TxnClient(nodes.rng, hosts, "application", version=2, leader=None, topic_id=None, now_ms=None)
+    await client.init(timeout_ms=60_000)
+    return client
 
 
 def read_task(timeout_ms: float, max_messages: int, group: GroupConfig) -> reader.ReadTask:

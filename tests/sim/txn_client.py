@@ -114,8 +114,8 @@ class TxnClient:
 
     # steps
 
-    async def init(self) -> None:
-        request = InitProducerIdRequest(self.id, TIMEOUT_MS)
+    async def init(self, timeout_ms: int = TIMEOUT_MS) -> None:
+        request = InitProducerIdRequest(self.id, timeout_ms)
         response = await self._call_coordinator(
             OF_TRANSACTION, self.id, ApiKey.INIT_PRODUCER_ID, 5, request, lambda a: a.error_code
         )

@@ -1,0 +1,157 @@
+"""Console consumers that inherit an assignment or offsets, on a simulated broker."""
+
+import asyncio
+import re
+from random import Random
+from typing import NamedTuple
+
+import pytest
+
+from kcli.client.connection import Connection
+from kcli.client.consumer.group.group_configs import GroupConfig
+from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.pipeline.client_configs import FetchConfig
+from kcli.cluster.faults import Fault
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.commands.console_consumer.group_reader import MemberReader
+from kcli_server.local_control.interceptor import Interceptor
+from tests.sim.actors import Place
+from tests.sim.kcli_network import SimNetwork
+from tests.sim.nodes import PORT, SimNodes
+from tests.sim.reader_topics import Topics
+from tests.sim.reader_world import CLASSIC, MANNERS, NO_LIMIT, PROPERTIES, Pipe, application, read_task
+from tests.sim.story import no_trace
+from tests.sim.turns import Turns
+
+STATIC = {"group.instance.id": "one"}
+WAITING = (
+    "The group g is waiting for an open transaction that has committed offsets for it.\n"
+    "To find the transaction, look for the state Ongoing in: kcli transactions list"
+)
+manners = pytest.mark.parametrize("manner", MANNERS[1:], ids=["range", "cooperative", "consumer"])
+
+
+class Run(NamedTuple):
+    exit_code: int
+    lines: list[bytes]
+    notices: list[str]
+
+
+class Cluster:
+    """A broker with the topics t and u, which have one partition and ten records each."""
+
+    async def start(self, join_delay_ms=0):
+        properties = PROPERTIES | {"group.initial.rebalance.delay.ms": str(join_delay_ms)}
+        self.nodes = SimNodes(Random(1), combined=1, properties=properties)
+        self.topics = Topics(self.nodes, no_trace)
+        await self.nodes.up()
+        for name in "tu":
+            await self.topics.create(name, 1)
+        for partition in self.topics.logs:
+            await self.topics.append(partition, 10)
+        return self
+
+    def log(self, topic, partition=0):
+        return self.topics.logs[topic, partition]
+
+    async def consume(self, configs, *topics, include=None, timeout_ms=8_000, max_records=NO_LIMIT, until_end=False):
+        configs = {"auto.offset.reset": "earliest", "metadata.max.age.ms": "1000"} | configs
+        group = GroupConfig.of(configs, "g")
+        task = read_task(timeout_ms, max_records, group)._replace(
+            selection=TopicSelection(topics, include and re.compile(include)),
+            configs=FetchConfig.of(configs),
+            until_end=until_end,
+        )
+        turns, notices, rng = Turns(), [], self.nodes.rng
+        pipe = Pipe(turns, rng, quick=True)
+        connection = Connection((("node0", PORT),), configs)
+        network = SimNetwork(turns, self.nodes.network.host("reader"), connection, rng, notice=notices.append)
+
+        def work():
+            with network:
+                network.start()
+                return MemberReader(task, network, group, pipe, lambda: None, rng.randbytes).run()
+
+        return Run(await turns.run(work), bytes(pipe.taken).splitlines(), notices)
+
+    async def begin_commit(self, offset):
+        """Return a producer whose open transaction has committed an offset for the group."""
+        producer = await application(self.nodes)
+        await producer.commit_offset("g", Place("t", 0), offset)
+        return producer
+
+
+async def after(seconds, step):
+    await asyncio.sleep(seconds)
+    return await step
+
+
+@manners
+@pytest.mark.parametrize(("pattern", "keeps_t"), [("u", False), ("t|u", True)])
+async def test_a_static_follower_returns_with_other_topics(manner, pattern, keeps_t):
+    cluster = await Cluster().start()
+    leader = asyncio.ensure_future(cluster.consume(manner, include="none"))
+    await after(1, cluster.consume(manner | STATIC, "t", max_records=1))
+    expected = [*(cluster.log("t")[1:] if keeps_t else []), *cluster.log("u")]
+    run = await cluster.consume(manner | STATIC, include=pattern, max_records=len(expected))
+    assert (sorted(run.lines), leader.done()) == (expected, False)
+    await leader
+
+
+@pytest.mark.parametrize("return_s", [0, 3], ids=["after its return", "while it is away"])
+async def test_a_static_leader_reads_an_added_partition(return_s):
+    cluster = await Cluster().start()
+    await cluster.consume(CLASSIC | STATIC, "t", until_end=True)
+    run, _ = await asyncio.gather(
+        after(return_s, cluster.consume(CLASSIC | STATIC, "t", max_records=3)),
+        after(2, cluster.topics.add_partition("t")),
+    )
+    assert run.lines == cluster.log("t", 1)
+
+
+async def test_a_leader_still_watches_other_members_topics_after_it_has_explained_a_delay(tmp_path):
+    cluster = await Cluster().start()
+    interceptor = Interceptor(str(tmp_path), cluster.nodes[0].broker, None)
+    cluster.nodes[0].intercept_clients(interceptor.intercept)
+    Fault(LocalCluster(str(tmp_path)), ["OffsetFetch"], error="COORDINATOR_LOAD_IN_PROGRESS", times=70)
+    interceptor.reload()
+    leader = asyncio.ensure_future(cluster.consume(CLASSIC, "t"))
+    follower = asyncio.ensure_future(after(0.5, cluster.consume(CLASSIC, "u", max_records=13)))
+    await after(6, cluster.topics.add_partition("u"))
+    assert (await follower).lines == cluster.log("u") + cluster.log("u", 1)
+    assert (await leader).notices[0].startswith("The group g cannot start yet")
+    interceptor.close()
+
+
+@pytest.mark.parametrize(("reset", "exit_code", "count"), [("earliest", 0, 10), ("latest", 0, 0), ("none", 1, 0)])
+async def test_until_latest_applies_auto_offset_reset_to_an_offset_beyond_the_end(reset, exit_code, count):
+    cluster = await Cluster().start()
+    producer = await cluster.begin_commit(100)
+    await producer.end(commit=True)
+    run = await cluster.consume({"auto.offset.reset": reset}, "t", until_end=True)
+    assert (run.exit_code, len(run.lines)) == (exit_code, count)
+    assert await producer.position("g", Place("t", 0)) == (100 if exit_code else 10)
+
+
+@manners
+@pytest.mark.parametrize(("commits", "start"), [(True, 8), (False, 0)])
+async def test_a_member_waits_for_pending_offsets_and_says_so_once(manner, commits, start):
+    cluster = await Cluster().start()
+    producer = await cluster.begin_commit(8)
+    run, _ = await asyncio.gather(cluster.consume(manner, "t", until_end=True), after(6, producer.end(commits)))
+    assert (run.exit_code, run.lines, run.notices.count(WAITING)) == (0, cluster.log("t")[start:], 1)
+
+
+@pytest.mark.parametrize("join_delay_ms", [0, 4_000])
+async def test_a_timeout_during_that_wait_is_a_failure(join_delay_ms):
+    cluster = await Cluster().start(join_delay_ms)
+    await cluster.begin_commit(8)
+    run = await cluster.consume(CLASSIC, "t", timeout_ms=1_000)
+    assert (run.exit_code, run.lines, run.notices.count(WAITING)) == (1, [], 1)
+
+
+async def test_a_member_that_does_not_commit_ignores_pending_offsets():
+    cluster = await Cluster().start()
+    await cluster.begin_commit(8)
+    run = await cluster.consume({"enable.auto.commit": "false"}, "t", until_end=True)
+    assert (run.exit_code, run.lines) == (0, cluster.log("t"))
