@@ -131,6 +131,7 @@ class SimNetwork(Network):
         super().__init__(connection, clock=loop.time, rng=rng, **more)
         self._turns, self._host, self._changed = turns, host, asyncio.Event()
         self.before_poll: Callable[[], None] = lambda: None
+        self._dialer.begin_attempt = self._connect
         self._selector.close()
         self._selector = self._simulated = Selector(turns, self._changed)  # type: ignore[assignment]
 
@@ -144,16 +145,13 @@ class SimNetwork(Network):
         self._turns.wait(lambda: asyncio.sleep(seconds))
 
     def start(self) -> None:
-        self._start_opening(SEED, self._connection.bootstrap[0])
+        self._dialer.start(SEED, self._connection.bootstrap[0])
 
-    def _start_opening(self, node: int, address: Address) -> bool:
+    def _connect(self, node: int, address: Address) -> None:
         """Open a connection without any connection delay; other delays are simulated elsewhere."""
-        if self.now_ms() < self._retry_at.get((node, address), 0):
-            return False
         link = self._turns.wait(lambda: self._dial(address))
-        self._opened_connections.append((node, address, link or Unreachable(f"Nobody answers at {address}")))
+        self._dialer.finish_attempt(node, address, link or Unreachable(f"Nobody answers at {address}"))
         self._accept_opened()
-        return True
 
     async def _dial(self, address: Address) -> BrokerConnection | None:
         try:

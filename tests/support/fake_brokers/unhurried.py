@@ -17,7 +17,9 @@ class Unhurried(Network):
 
     def _select_timeout(self, timeout_ms: float) -> float:
         wait_ms = super()._select_timeout(timeout_ms)
-        if self._opening or any(link.in_flight and not link.muted_until_ms for link in self._connections.values()):
+        if self._dialer.opening or any(
+            link.in_flight and not link.muted_until_ms for link in self._connections.values()
+        ):
             return FOREVER_MS
         self.passed_s += wait_ms / 1000 + TICK_S
         return 0

@@ -162,7 +162,7 @@ def test_rebootstrap_tries_every_address_when_all_brokers_are_gone(nodes: int, p
             addresses = [gone.nodes[0].address] * 3
             addresses[place] = living.nodes[0].address
             network = Network(Connection(tuple(addresses), QUICK), rng=random.Random(1), notice=notices.append)
-            network._add_connection(-1, network._open_connection(gone.nodes[0].address, 1000))
+            network._add_connection(-1, network._dialer.open(gone.nodes[0].address, 1000))
             network.keep_metadata_of(None)
             while "old" not in network.topology.topics:
                 network.poll(100)
