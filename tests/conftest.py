@@ -13,6 +13,7 @@ from hypothesis import HealthCheck, settings
 import tests.support.frozen_values  # noqa: F401
 from kcli.system.limits import allow_open_files
 from tests.sim.loop import simulate
+from tests.support import watchdog
 from tests.support.apache_kafka import kafka
 from tests.support.running.calls import Calls
 from tests.support.running.forks import ForkServer
@@ -39,6 +40,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    config.pluginmanager.register(watchdog)
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
     config.addinivalue_line("markers", "long: takes several seconds, so `make smoke` runs it instead of `make test`")
     # Restore the default signal handling: a shell makes background commands ignore these signals.
@@ -102,7 +104,7 @@ def isolated_environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[N
 
 
 @pytest.fixture(scope="session", autouse=True)
-def forked_brokers(isolated_environment: None) -> Iterator[None]:
+def forked_brokers(isolated_environment: None, no_leftover_processes: None) -> Iterator[None]:
     """Let a `Broker` be formatted and started without importing its modules again, which is most of a start."""
     with closing(ForkServer("kcli")) as kcli, closing(ForkServer("kcli_server")) as server:
         Broker.fork_servers = {"kcli": kcli, "kcli_server": server}

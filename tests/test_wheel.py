@@ -19,6 +19,7 @@ import pytest
 
 from kcli import __version__
 from tests.support.project.pages import code_blocks
+from tests.support.watchdog import ENDS_WITH_THE_RUN
 
 ROOT = Path(__file__).parent.parent
 SECONDS = 120  # for one step
@@ -129,7 +130,12 @@ def run_beside_a_project(commands: str, programs: Path, home: Path) -> None:
         (project / name / "__init__.py").write_text(f"raise ImportError('the {name} of the project')\n")
     done = subprocess.run(
         ["bash", "-euo", "pipefail", "-c", commands],
-        env={"PATH": f"{programs}:{os.environ['PATH']}", "HOME": str(home), "PYTHONPATH": str(project)},
+        env={
+            "PATH": f"{programs}:{os.environ['PATH']}",
+            "HOME": str(home),
+            "PYTHONPATH": str(project),
+            **ENDS_WITH_THE_RUN,
+        },
         cwd=project,
         capture_output=True,
         text=True,

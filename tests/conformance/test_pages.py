@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.running.new_machine import can_make_machines, run_on_new_machine, write_page
+from tests.support.watchdog import ENDS_WITH_THE_RUN
 
 ROOT = Path(__file__).parents[2]
 
@@ -143,7 +144,7 @@ def run_pages(pages: list[str], home: Path) -> dict[str, str]:
     for page, directory in directories.items():
         write_page((ROOT / page).read_text(), directory)
     lines = [f"(cd {path.name} && bash -ex commands.sh) > {path.name}.txt 2>&1" for path in directories.values()]
-    exit_code = run_on_new_machine(lines, home, {"PYTHONPATH": str(ROOT)})
+    exit_code = run_on_new_machine(lines, home, ENDS_WITH_THE_RUN | {"PYTHONPATH": str(ROOT)})
     logs = {page: directory.with_suffix(".txt") for page, directory in directories.items()}
     printed = {page: log.read_text() for page, log in logs.items() if log.exists()}
     assert exit_code == 0, "\n".join(f"{page}:\n{text}" for page, text in list(printed.items())[-1:])

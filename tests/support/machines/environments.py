@@ -19,6 +19,7 @@ import pytest
 
 from tests.support import ROOT
 from tests.support.machines import macos, macos_python
+from tests.support.watchdog import ENDS_WITH_THE_RUN
 
 SECONDS = 110.0
 # A user without a name; it differs per test process, since limits are counted per user.
@@ -59,7 +60,7 @@ class Surrounding:
         self.directory = directory
         self._prefix: list[str] = []
         self._path = [str(ROOT)]
-        self.environment = {
+        self.environment = ENDS_WITH_THE_RUN | {
             # The shell splits $KCLI at blanks, which the path of Python may have.
             "PATH": os.path.dirname(sys.executable) + os.pathsep + os.environ["PATH"],
             "HOME": str(directory / "home"),

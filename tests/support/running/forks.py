@@ -157,6 +157,8 @@ def serve(program: str, listener: socket.socket) -> None:
                 _run(program, connection, [listener, signals, signal_writer, *connections_by_pid.values()])
             connections_by_pid[pid] = connection
             _send_number(connection, pid)
+    for pid in connections_by_pid:  # the tests have ended without stopping these
+        os.kill(pid, signal.SIGKILL)
 
 
 def _send_number(connection: socket.socket, number: int) -> None:
