@@ -42,7 +42,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(watchdog)
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
-    config.addinivalue_line("markers", "long: takes several seconds, so `make smoke` runs it instead of `make test`")
+    config.addinivalue_line("markers", "long: takes seconds or downloads, so `make smoke` runs it, not `make test`")
     # Restore the default signal handling: a shell makes background commands ignore these signals.
     for name, usual in (
         (signal.SIGINT, signal.default_int_handler),

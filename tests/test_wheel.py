@@ -18,6 +18,7 @@ from zipfile import ZipFile
 import pytest
 
 from kcli import __version__
+from tests.support.machines.systems import need_program
 from tests.support.project.pages import code_blocks
 from tests.support.watchdog import ENDS_WITH_THE_RUN
 
@@ -84,21 +85,13 @@ def run(*line: object, **more: str) -> None:
     assert installer.returncode == 0, output
 
 
-def tool(name: str) -> str:
-    """Return the path of a program, or skip the test if it is not installed."""
-    path = shutil.which(name)
-    if path is None:
-        pytest.skip(f"There is no {name} here")
-    return path
-
-
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Build the wheel as pip does from a git URL: only from the files that git does not ignore."""
     directory, repository = tmp_path_factory.mktemp("wheel"), tmp_path_factory.mktemp("repository")
-    git = tool("git"), "--git-dir", repository, "--work-tree", ROOT
+    git = need_program("git"), "--git-dir", repository, "--work-tree", ROOT
     no_configs = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
-    run(tool("git"), "init", "--quiet", "--bare", repository, **no_configs)
+    run(need_program("git"), "init", "--quiet", "--bare", repository, **no_configs)
     run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_configs)
     run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_configs)
     url = f"git+{repository.as_uri()}"
@@ -220,11 +213,11 @@ def test_install_from_testing_guide_keeps_application_dependency_versions(wheel:
 
 def test_uv_installs_kcli_as_a_tool(wheel: Path, tmp_path: Path) -> None:
     places = {"UV_TOOL_DIR": str(tmp_path / "tools"), "UV_TOOL_BIN_DIR": str(tmp_path / "bin")}
-    run(tool("uv"), "tool", "install", "--python", sys.executable, wheel, **places)
+    run(need_program("uv"), "tool", "install", "--python", sys.executable, wheel, **places)
     run_beside_a_project(SMALL_JOB, tmp_path / "bin", tmp_path)
 
 
 def test_pipx_installs_kcli_as_a_tool(wheel: Path, tmp_path: Path) -> None:
     places = {"PIPX_HOME": str(tmp_path / "pipx"), "PIPX_BIN_DIR": str(tmp_path / "bin")}
-    run(tool("pipx"), "install", "--python", sys.executable, wheel, **places)
+    run(need_program("pipx"), "install", "--python", sys.executable, wheel, **places)
     run_beside_a_project(SMALL_JOB, tmp_path / "bin", tmp_path)

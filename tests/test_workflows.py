@@ -8,6 +8,7 @@ import pytest
 import yaml
 
 from tests.support import ROOT
+from tests.support.machines.systems import need_program
 
 
 @pytest.fixture
@@ -20,7 +21,10 @@ def accepts(tmp_path):
         (tmp_path / "dist" / f"kcli_kafka-{built_version}.tar.gz").touch()
         (tmp_path / "CHANGELOG.md").write_text(changelog)
         environment = {**os.environ, "GITHUB_REF_NAME": tag}
-        return subprocess.run(["bash", "-ec", script], cwd=tmp_path, env=environment, check=False).returncode == 0
+        return (
+            subprocess.run([need_program("bash"), "-ec", script], cwd=tmp_path, env=environment, check=False).returncode
+            == 0
+        )
 
     return run
 

@@ -99,6 +99,7 @@ def test_missing_kerberos_ticket_gives_a_short_error(address: str, tmp_path: Pat
     assert len(rejected.stderr.splitlines()) == 2
 
 
+@pytest.mark.long
 def test_kafkas_topic_command_authenticates_with_kerberos(address: str, realm: kerberos.Realm, tmp_path: Path) -> None:
     try:
         libs = kafka.libs()

@@ -151,7 +151,7 @@ def run_pages(pages: list[str], home: Path) -> dict[str, str]:
     return printed
 
 
-@pytest.mark.skipif(not can_make_machines(), reason="unshare cannot make a network and a process list here")
+@pytest.mark.skipif(not can_make_machines(), reason="this needs unshare, bash, ip, and permission to create namespaces")
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
     "machine", [pytest.param(name, marks=() if name == "first steps" else pytest.mark.long) for name in MACHINES]

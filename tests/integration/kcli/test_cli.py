@@ -13,7 +13,7 @@ import pytest
 from kcli import KAFKA_VERSION, __version__
 from kcli_protocol.messages.metadata import MetadataResponse
 from tests.support.fake_brokers.scripted import SILENCE, ScriptedBroker
-from tests.support.machines.systems import linux_only
+from tests.support.machines.systems import linux_only, need_program
 
 ROOT = Path(__file__).parents[3]
 
@@ -168,7 +168,9 @@ def shell(line: str, directory: Path, **environment: str) -> "subprocess.Complet
     """Run a command line in a shell whose `kcli` is this checkout's."""
     command = f'kcli() {{ "{sys.executable}" -m kcli "$@"; }}; {line}'
     variables = {**os.environ, "PYTHONPATH": str(ROOT), "XDG_CONFIG_HOME": str(directory), **environment}
-    return subprocess.run(["bash", "-c", command], cwd=directory, env=variables, capture_output=True, text=True)
+    return subprocess.run(
+        [need_program("bash"), "-c", command], cwd=directory, env=variables, capture_output=True, text=True
+    )
 
 
 @pytest.mark.parametrize(

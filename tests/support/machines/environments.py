@@ -19,6 +19,7 @@ import pytest
 
 from tests.support import ROOT
 from tests.support.machines import macos, macos_python
+from tests.support.machines.systems import need_program
 from tests.support.watchdog import ENDS_WITH_THE_RUN
 
 SECONDS = 110.0
@@ -84,7 +85,7 @@ class Surrounding:
         if os.getuid() == 0:
             self.directory.chmod(0o777)
             (self.directory / "home").chmod(0o777)
-            self._prefix += ["setpriv", "--reuid", str(NOBODY), "--regid", str(NOBODY), "--clear-groups"]
+            self._prefix += [need_program("setpriv"), "--reuid", str(NOBODY), "--regid", str(NOBODY), "--clear-groups"]
             # A checkout or a Python below root's home directory, or one made with umask 077, is closed to others.
             probe = 'test -r "$1" && "$2" -c "import click"'
             if not _succeeds(*self._prefix, "sh", "-c", probe, "sh", __file__, sys.executable):
@@ -96,7 +97,7 @@ class Surrounding:
         if os.getuid() != 0:
             pytest.skip("the limit would count all that we run")
         self.another_user()
-        self._prefix += ["prlimit", f"--nproc={limit}"]
+        self._prefix += [need_program("prlimit"), f"--nproc={limit}"]
         return self
 
     def small_disk(self, megabytes: int) -> Self:

@@ -18,11 +18,13 @@ COMMANDS = re.compile(r"^```sh\n(.*?)^```", re.MULTILINE | re.DOTALL)
 NEW_MACHINE = ["unshare", "--net", "--pid", "--fork", "--mount-proc", "--kill-child"]
 if hasattr(os, "geteuid") and os.geteuid() != 0:
     NEW_MACHINE.append("--map-root-user")
+START_LOOPBACK = "ip link set lo up"
 
 
 def can_make_machines() -> bool:
+    probe = [*NEW_MACHINE, "bash", "-c", START_LOOPBACK]
     try:
-        return subprocess.run([*NEW_MACHINE, "true"], capture_output=True, check=False).returncode == 0
+        return subprocess.run(probe, capture_output=True, check=False).returncode == 0
     except FileNotFoundError:
         return False
 
@@ -50,7 +52,7 @@ def run_on_new_machine(
         arguments = ["-m", "kcli"] if IS_THOROUGH else ["-I", "-S", fork_client.__file__, listener.getsockname()]
         program.write_text(f'#!/bin/sh\nexec {shlex.join([sys.executable, *arguments])} "$@"\n')
         program.chmod(0o755)
-        script = ["ip link set lo up", f"coproc {shlex.join(forks.server_command('kcli', listener))}", *lines]
+        script = [START_LOOPBACK, f"coproc {shlex.join(forks.server_command('kcli', listener))}", *lines]
         return subprocess.run(
             [*NEW_MACHINE, "bash", "-ec", "\n".join(script)],
             cwd=home,

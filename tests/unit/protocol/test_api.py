@@ -117,6 +117,7 @@ def test_kafka_python_reads_and_writes_the_same_bytes(key: int, direction: Direc
             assert read.encode().hex() == ours.hex(), version
 
 
+@pytest.mark.long
 def test_generated_messages_are_current() -> None:
     """After a new release of Apache Kafka, regenerate the messages with `python -m tools.generate_messages`."""
     try:

@@ -2,21 +2,17 @@
 
 import os
 import shlex
-import shutil
 import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-
 from tests.support.fake_admin.world import run
-from tests.support.machines.systems import linux_only
+from tests.support.machines.systems import linux_only, need_program
 
 
 def in_shell(shell: str, commands: str, home: Path) -> str:
     """Run commands in a shell with the completion script, and return the output. The context names need quoting."""
-    if shutil.which(shell) is None:
-        pytest.skip(f"{shell} is not installed")
+    need_program(shell)
     for name in ("a b", "x,y"):
         run(["context", "set", name, "--bootstrap-server", "dev:1"], None, home)
     script, _, _ = run(["completion", shell], None, home)

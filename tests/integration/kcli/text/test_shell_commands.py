@@ -3,6 +3,7 @@ import subprocess
 import pytest
 
 from kcli.text.shell_commands import line
+from tests.support.machines.systems import need_program
 
 NAMES = [
     "orders",
@@ -27,5 +28,5 @@ def test_a_name_is_quoted_for_the_shell(name: str) -> None:
     """A suggested command is safe to paste, whatever the name of the group contains."""
     words = line(("lag", "--group", name))
     assert words.isprintable()
-    shell = ["bash", "-c", f"kcli() {{ printf '%s\\0' \"$@\"; }}; {words}"]
+    shell = [need_program("bash"), "-c", f"kcli() {{ printf '%s\\0' \"$@\"; }}; {words}"]
     assert subprocess.check_output(shell).decode().split("\0") == ["lag", "--group", name, ""]

@@ -1,7 +1,6 @@
 """Producing and fetching over TLS, with a certificate from openssl."""
 
 import select
-import shutil
 import socket
 import ssl
 import subprocess
@@ -15,6 +14,7 @@ from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.readers import T0
 from tests.support.fake_brokers.readers import Reader as Consumer
 from tests.support.fake_brokers.senders import VALUES, Sender
+from tests.support.machines.systems import need_program
 
 # --- TLS
 
@@ -22,8 +22,7 @@ from tests.support.fake_brokers.senders import VALUES, Sender
 @pytest.fixture(scope="module")
 def identity(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
     """A key and a certificate for 127.0.0.1, trusted only by these tests."""
-    if not shutil.which("openssl"):
-        pytest.skip("no openssl on this machine to make a certificate with")
+    need_program("openssl")
     directory = tmp_path_factory.mktemp("tls")
     key, certificate = directory / "key.pem", directory / "certificate.pem"
     command = ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=test"]

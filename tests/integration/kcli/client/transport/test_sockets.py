@@ -1,6 +1,5 @@
 """TLS sessions, with certificates from openssl."""
 
-import shutil
 import socket
 import ssl
 import struct
@@ -14,6 +13,7 @@ from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.transport import sockets
 from kcli.client.transport.deadlines import Deadline, receive
 from kcli.errors import ConfigurationError
+from tests.support.machines.systems import need_program
 from tests.support.server_parts.sasl_frames import DONE, VERSIONS, WELCOME, broker, plain
 
 
@@ -24,8 +24,7 @@ def connect(address: tuple[str, int], configs: Mapping[str, str], timeout_s: flo
 @pytest.fixture(scope="session")
 def identity(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Path]:
     """A key and a certificate for localhost, trusted only by these tests."""
-    if not shutil.which("openssl"):
-        pytest.skip("no openssl on this machine to make a certificate with")
+    need_program("openssl")
     directory = tmp_path_factory.mktemp("tls")
     key, certificate = directory / "key.pem", directory / "certificate.pem"
     subprocess.run(
