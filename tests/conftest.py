@@ -43,6 +43,7 @@ def pytest_configure(config: pytest.Config) -> None:
     config.pluginmanager.register(watchdog)
     config.addinivalue_line("markers", "slow: computes for about a second or more, so `make quick` leaves it out")
     config.addinivalue_line("markers", "long: takes seconds or downloads, so `make smoke` runs it, not `make test`")
+    config.addinivalue_line("markers", "kafka_python: connects with that client, whose unclosed sockets are ignored")
     # Restore the default signal handling: a shell makes background commands ignore these signals.
     for name, usual in (
         (signal.SIGINT, signal.default_int_handler),
@@ -60,6 +61,22 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int:
     """Use more workers than cores: tests spend a third of their time waiting for servers, except in `make quick`."""
     cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
     return cores + (1 if config.pluginmanager.has_plugin("tests.support.quick") else 2)
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """kafka-python leaks a socket that is still connecting, or in its TLS handshake, when its client is closed."""
+    if item.get_closest_marker("kafka_python"):
+        item.add_marker(pytest.mark.filterwarnings("ignore:unclosed <(socket|ssl):ResourceWarning"))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_teardown(item: pytest.Item) -> Iterator[None]:
+    """Collect kafka-python's leaked sockets while their warning is ignored, or else they would fail a later test."""
+    try:
+        return (yield)
+    finally:
+        if item.get_closest_marker("kafka_python"):
+            gc.collect()
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

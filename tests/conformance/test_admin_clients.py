@@ -153,6 +153,7 @@ def test_describe_cluster_returns_the_cluster_id_and_broker(broker: Node, admin:
     assert [(node.id, node.host, node.port) for node in described.nodes] == [(broker.node_id, HOST, broker.port)]
 
 
+@pytest.mark.kafka_python
 def test_kafka_python_admin_client_describes_and_deletes_topics(broker: Node, python_admin: Any) -> None:
     name = create_topic(broker.bootstrap, partitions=3)
     (described,) = python_admin.describe_topics([name])
@@ -164,6 +165,7 @@ def test_kafka_python_admin_client_describes_and_deletes_topics(broker: Node, py
     until(lambda: name not in python_admin.list_topics(), WAIT_S, "the topic to be gone")
 
 
+@pytest.mark.kafka_python
 def test_log_dirs_and_producers_are_described(broker: Node, python_admin: Any) -> None:
     name = create_topic(broker.bootstrap)
     produce(broker.bootstrap, name, [b"x" * 1000], config={"enable.idempotence": True})

@@ -90,6 +90,7 @@ def test_deleting_acls_revokes_access_of_running_clients(node: Node, secured: Se
     consumer.close()
 
 
+@pytest.mark.kafka_python
 def test_deleting_an_acl_applies_to_an_incremental_fetch_session(node: Node, secured: Secured) -> None:
     """kafka-python lists its partitions in the first fetch, and after that sends only changes."""
     topic = create_topic(node.bootstrap, partitions=50)

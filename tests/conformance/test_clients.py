@@ -37,6 +37,7 @@ def pairs(records: list[Record]) -> list[tuple[int, bytes | None]]:
 
 
 @pytest.mark.parametrize("codec", CODECS)
+@pytest.mark.kafka_python
 def test_librdkafka_reads_what_it_wrote_in_every_codec(broker: Node, codec: str) -> None:
     topic = create_topic(broker.bootstrap)
     sent = produce(broker.bootstrap, topic, VALUES, config={"compression.type": codec})
@@ -48,6 +49,7 @@ def test_librdkafka_reads_what_it_wrote_in_every_codec(broker: Node, codec: str)
 
 
 @pytest.mark.parametrize("codec", PYTHON_CODECS)
+@pytest.mark.kafka_python
 def test_librdkafka_reads_what_kafka_python_wrote(broker: Node, codec: str) -> None:
     topic = create_topic(broker.bootstrap)
     producer = kafka.KafkaProducer(
@@ -73,6 +75,7 @@ def test_records_are_delivered_with_every_acks_value(broker: Node, acks: str, id
     assert [record.value for record in got] == VALUES
 
 
+@pytest.mark.kafka_python
 def test_keys_headers_nulls_and_timestamps_round_trip(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap})
@@ -104,6 +107,7 @@ def test_each_partition_has_independent_offsets(broker: Node) -> None:
     assert got == [[(0, b"p0")], [(0, b"p1")], [(0, b"p2")]]
 
 
+@pytest.mark.kafka_python
 def test_offsets_are_found_by_time(broker: Node) -> None:
     topic = create_topic(broker.bootstrap)
     for number in range(5):
@@ -152,6 +156,7 @@ def test_record_older_than_the_topic_allows_gets_invalid_timestamp(broker: Node)
     assert produce(broker.bootstrap, topic, [b"old"], timestamp=1_000).errors == {b"old": "INVALID_TIMESTAMP"}
 
 
+@pytest.mark.kafka_python
 def test_topic_is_auto_created_by_produce_but_not_by_listing(broker: Node) -> None:
     topic = create_topic(broker.bootstrap) + "-unheard-of"
     with closing(kafka.admin.KafkaAdminClient(bootstrap_servers=broker.bootstrap)) as admin:

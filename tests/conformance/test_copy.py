@@ -93,6 +93,7 @@ def interrupted_copy(broker, copy, kcli) -> tuple[str, str]:
     return source, target
 
 
+@pytest.mark.kafka_python
 def test_copy_resumes_after_aborting_on_too_many_rejected_records(broker, copy, kcli) -> None:
     source, target = interrupted_copy(broker, copy, kcli)
     produce(broker.bootstrap, target, [b"of another producer"])
@@ -111,6 +112,7 @@ def delete_records(broker, topic: str, before: int) -> None:
         deletion.result(30)
 
 
+@pytest.mark.kafka_python
 def test_records_that_the_source_deletes_during_an_interruption_are_reported(broker, copy, kcli) -> None:
     source, target = interrupted_copy(broker, copy, kcli)
     delete_records(broker, source, 10)
@@ -121,6 +123,7 @@ def test_records_that_the_source_deletes_during_an_interruption_are_reported(bro
     assert data["warnings"] == [], "the deleted offsets are no old records"
 
 
+@pytest.mark.kafka_python
 def test_copy_reports_no_checksums_if_copied_records_were_deleted_from_the_target(broker, copy, kcli) -> None:
     source, target = interrupted_copy(broker, copy, kcli)
     delete_records(broker, target, 10)

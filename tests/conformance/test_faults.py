@@ -57,7 +57,9 @@ def send_with_kafka_python(cluster, topic, *, idempotent=False):
     return None
 
 
-each_producer = pytest.mark.parametrize("send", [send_with_librdkafka, send_with_kafka_python])
+each_producer = pytest.mark.parametrize(
+    "send", [send_with_librdkafka, pytest.param(send_with_kafka_python, marks=pytest.mark.kafka_python)]
+)
 
 
 def copies(cluster, topic):
@@ -110,6 +112,7 @@ def test_librdkafka_reports_a_throttle_time(cluster, topic) -> None:
     assert [event.throttle_time for event in events] in ([0.25], [0.25, 0])
 
 
+@pytest.mark.kafka_python
 def test_kafka_python_waits_for_a_throttle_time(cluster, topic) -> None:
     producer = kafka.KafkaProducer(bootstrap_servers=cluster.bootstrap)
     with cluster.fault("Produce", throttle=0.25, times=1), cluster.requests("Produce") as requests:
@@ -136,6 +139,7 @@ def test_a_consumer_of_librdkafka_reports_the_errors_of_fetches_and_commits(clus
         assert consumer.committed([TopicPartition(topic, 0)], WAIT_S)[0].offset == 1
 
 
+@pytest.mark.kafka_python
 def test_kafka_python_consumer_continues_after_a_retriable_fetch_error(cluster, topic) -> None:
     consumer = kafka.KafkaConsumer(
         topic, bootstrap_servers=cluster.bootstrap, auto_offset_reset="earliest", fetch_max_wait_ms=50

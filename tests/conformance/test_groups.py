@@ -52,8 +52,7 @@ def test_librdkafka_consumers_share_partitions_and_take_over_on_leave(groups_bro
         )
 
 
-# kafka-python can leave a socket open if a consumer is closed while it connects or sends.
-@pytest.mark.filterwarnings("ignore:unclosed <socket:ResourceWarning")
+@pytest.mark.kafka_python
 def test_kafka_python_resumes_at_its_commit_even_after_a_broker_restart(
     tmp_path: Path, broker_kind: type[Node]
 ) -> None:

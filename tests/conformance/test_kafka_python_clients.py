@@ -20,6 +20,7 @@ from tests.support.running import in_process
 
 SCHEMAS = Path(__file__).parents[2] / "schemas/output"
 CONFIG = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
+pytestmark = pytest.mark.kafka_python
 
 
 @pytest.fixture(scope="module")

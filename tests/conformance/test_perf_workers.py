@@ -117,6 +117,7 @@ def test_a_run_that_cannot_start_says_why(kcli, line, message):
 
 
 @pytest.mark.parametrize("client", CLIENTS)
+@pytest.mark.kafka_python
 def test_timestamps_from_a_clock_that_is_ahead_give_negative_latencies(cluster, perf, client):
     cluster.producer().send("orders", b"book", timestamp_ms=wall_clock_ms() + HOUR_MS).get(SECONDS)
     result = perf(f"consume orders --latency --max-p99 1s --client {client}", exit_code=2)
@@ -201,6 +202,7 @@ def test_values_of_a_mixed_run_compress_like_random_letters(kcli, perf):
 
 
 @pytest.mark.long
+@pytest.mark.kafka_python
 def test_the_consumers_of_a_search_ignore_the_records_of_other_producers(cluster, perf):
     other_load = ["perf", "produce", "orders", "--duration=1m", "--throughput=2k", "--record-size=10"]
     with subprocess.Popen([sys.executable, "-m", "kcli", *other_load, "-b", cluster.bootstrap]) as other:

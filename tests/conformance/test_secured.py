@@ -66,6 +66,7 @@ def test_librdkafka_authenticates_with_each_sasl_mechanism(node: Node, secured: 
 
 
 @pytest.mark.parametrize("mechanism", MECHANISMS)
+@pytest.mark.kafka_python
 def test_kafka_python_authenticates_with_each_sasl_mechanism(node: Node, secured: Secured, mechanism: str) -> None:
     topic, config = create_topic(node.bootstrap), secured.python(mechanism=mechanism) | {"ssl_cafile": secured.trust}
     producer = KafkaProducer(**config)

@@ -357,6 +357,7 @@ def test_manifest_rejected_by_a_read_only_context_is_not_in_the_history(calls, c
     assert kcli("history").stdout == b"Nothing was changed from here.\n"
 
 
+@pytest.mark.kafka_python
 def test_manifest_and_reset_wait_for_a_broker_with_delayed_metadata(tmp_path, manifest):
     with Cluster(tmp_path, config=CONFIG | {"metadata.delay.ms": "300"}, manifest=manifest) as cluster:
         with connect_to_running(LocalCluster(str(tmp_path))) as admin:

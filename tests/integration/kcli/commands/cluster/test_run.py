@@ -105,6 +105,7 @@ def test_run_fails_if_an_explicitly_chosen_port_is_in_use(start) -> None:
     assert (run.returncode, out, port in err) == (1, "", True)
 
 
+@pytest.mark.kafka_python
 def test_cluster_run_provides_both_cloned_topics_and_topics_from_a_manifest(start, tmp_path) -> None:
     (tmp_path / "kafka.yaml").write_text("topics: {invoices: {partitions: 1}}")
     with Cluster(tmp_path / "source") as source:
