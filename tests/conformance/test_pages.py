@@ -154,10 +154,14 @@ def run_pages(pages: list[str], home: Path) -> dict[str, str]:
 @pytest.mark.skipif(not can_make_machines(), reason="this needs unshare, bash, ip, and permission to create namespaces")
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize(
-    "machine", [pytest.param(name, marks=() if name == "first steps" else pytest.mark.long) for name in MACHINES]
+    "pages",
+    [
+        # Each of these starts and stops a cluster. On a busy computer, both together come close to the time limit.
+        *(pytest.param({page: patterns}, id=page) for page, patterns in MACHINES["first steps"].items()),
+        *(pytest.param(pages, id=name, marks=pytest.mark.long) for name, pages in MACHINES.items()),
+    ],
 )
-def test_shell_commands_in_the_manual_run_and_print_the_expected_output(machine: str, tmp_path: Path) -> None:
-    pages = MACHINES[machine]
+def test_shell_commands_in_the_manual_run_and_print_the_expected_output(pages, tmp_path: Path) -> None:
     printed = run_pages(list(pages), tmp_path)
     for page, patterns in pages.items():
         missing = [pattern for pattern in patterns if not re.search(pattern, printed[page], re.MULTILINE)]

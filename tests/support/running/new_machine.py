@@ -11,7 +11,7 @@ from pathlib import Path
 from tests.support.running import fork_client, forks
 from tests.support.thorough import IS_THOROUGH
 
-SECONDS = 200  # far more than the pages of any machine take, also on a busy computer
+SECONDS = 200  # for all pages of one machine
 FILE = re.compile(r"^`(\S+)`:\n\n```\w+\n(.*?)^```", re.MULTILINE | re.DOTALL)
 COMMANDS = re.compile(r"^```sh\n(.*?)^```", re.MULTILINE | re.DOTALL)
 # Separate network and PID namespaces: all ports are free, and `kcli server-stop` stops only the servers of the pages.

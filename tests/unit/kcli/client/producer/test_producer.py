@@ -392,8 +392,9 @@ def test_values_without_keys_avoid_a_partition_without_a_leader() -> None:
 
 
 def test_unkeyed_batches_alternate_between_partitions() -> None:
+    """Adaptive partitioning would follow the lengths of the queues, and so the timing of the responses."""
     with LogCluster({"t": 2}) as cluster:
-        sent(cluster)
+        sent(cluster, partitioner_adaptive_partitioning_enable="false")
         counts = [len(log.batches) for log in cluster.logs.values()]
         assert max(counts) - min(counts) <= 1
 
@@ -453,7 +454,7 @@ def test_an_invalid_topic_is_reported_at_once() -> None:
 
 def test_a_batch_without_a_response_expires() -> None:
     configs = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
-    with LogCluster({"t": 1}, troubles=[DROP] * 100_000) as cluster, sender(cluster, **configs) as producer:
+    with LogCluster({"t": 1}, troubles=[DROP] * 100_000) as cluster, sender(cluster, Unhurried, **configs) as producer:
         producer.producer.send("t", None, b"v")
         producer.producer.flush()
     assert len(producer.reasons) == 1
@@ -466,7 +467,7 @@ def test_batches_for_a_leader_that_is_gone_expire() -> None:
     configs = {"delivery_timeout_ms": "300", "linger_ms": "0", "request_timeout_ms": "100"}
     with LogCluster({"s": 1, "t": 1}, nodes=2) as cluster:
         cluster.advertised[1] = HOST, free_port()
-        with sender(cluster, **configs) as producer:
+        with sender(cluster, Unhurried, **configs) as producer:
             for value in VALUES:
                 producer.producer.send("t", None, value)
             producer.producer.flush()
@@ -509,7 +510,7 @@ def test_full_buffer_fails_a_send_after_max_block_ms() -> None:
     configs = {"buffer_memory": "1000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
     with (
         LogCluster({"t": 1}, troubles=[DROP] * 1000) as cluster,
-        sender(cluster, **configs) as producer,
+        sender(cluster, Unhurried, **configs) as producer,
         pytest.raises(Failure, match="Failed to allocate 200 bytes within the configured max blocking time 50 ms"),
     ):
         producer.producer.send_chunk("t", RecordChunk(VALUES))
@@ -518,7 +519,7 @@ def test_full_buffer_fails_a_send_after_max_block_ms() -> None:
 def test_producer_memory_stays_bounded_when_many_records_share_a_large_header() -> None:
     configs = {"buffer_memory": "200000", "max_block_ms": "50", "request_timeout_ms": "100", "linger_ms": "0"}
     chunk = RecordChunk(VALUES, headers=[[("h", bytes(100_000))]] * len(VALUES))
-    with LogCluster({"t": 1}, troubles=[STALL] * 1000) as cluster, sender(cluster, **configs) as producer:
+    with LogCluster({"t": 1}, troubles=[DROP] * 1000) as cluster, sender(cluster, Unhurried, **configs) as producer:
         producer.producer.partitions("t")
         tracemalloc.start()
         try:
