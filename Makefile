@@ -52,6 +52,8 @@ PYTHON ?= $(or $(shell python3 -c '$(QUICK)' 2>/dev/null || /usr/bin/python3 -c 
 BIN := .venv/bin
 # With CONSTRAINTS= a new .venv gets the newest releases of all libraries.
 CONSTRAINTS := constraints.txt
+# Most modules of the libraries are never imported, so Python compiles the others when it needs them.
+PIP_INSTALL := $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile $(addprefix -c ,$(CONSTRAINTS))
 CODECS := server/kcli_protocol/precompiled_codecs.py
 DOCS_BIN := build/docs-venv/bin
 # The demo needs only kcli itself. The tools of the tests take longer to install than kcli does.
@@ -70,6 +72,7 @@ IN_PARALLEL := -n auto --dist loadfile --no-loadscope-reorder
 QUICK_TESTS := -p tests.support.quick -q tests/unit tests/golden/test_commands.py tests/test_docs.py tests/test_tidy.py
 
 # If the installation fails or is interrupted, a .venv that this very run has created is removed. Any other one stays.
+# pip is updated first, since an older one takes three times as long to read an index.
 $(INSTALLED): pyproject.toml $(CONSTRAINTS)
 	$(PYTHON) -c 'import sys; sys.exit("kcli needs Python 3.11 or newer: make PYTHON=python3.12") if sys.version_info < (3, 11) else None'
 	@trap 'exit 1' HUP INT TERM; \
@@ -77,7 +80,7 @@ $(INSTALLED): pyproject.toml $(CONSTRAINTS)
 	else trap 'echo "Cannot install kcli into .venv. To start again, or to use another PYTHON, move .venv away." >&2' EXIT; fi; \
 	echo "Installing kcli$(EXTRAS) into .venv"; \
 	{ test -x $(BIN)/python || $(PYTHON) -m venv .venv; } && \
-	$(BIN)/python -m pip install --quiet --disable-pip-version-check $(addprefix -c ,$(CONSTRAINTS)) -e '.$(EXTRAS)' && \
+	$(PIP_INSTALL) 'pip>=25' && $(PIP_INSTALL) -e '.$(EXTRAS)' && \
 	trap - EXIT
 	$(BIN)/python -m compileall -q kcli server  # with PYTHONDONTWRITEBYTECODE each start would compile all that it imports
 	touch $(sort $@ $(BIN)/.installed-for-demo)
@@ -113,9 +116,9 @@ macos: lint
 help:                  ; @sed -n 's/^## \{0,1\}//p' Makefile
 demo: $(READY)         ; @$(BIN)/python -m tools.demo
 pictures: $(READY)     ; $(BIN)/python -m tools.pictures
-lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports && nice $(BIN)/python -m tools.portability
+lint: $(READY)         ; $(BIN)/ruff format --check . && $(BIN)/ruff check . && nice $(BIN)/mypy && $(BIN)/lint-imports && nice $(BIN)/python -m tools.portability $(PORTABILITY_OPTIONS)
 fmt: $(READY)          ; $(BIN)/ruff format . && $(BIN)/ruff check --fix .
-test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="-m 'not long' -rfEs --durations 15"
+test: $(READY)         ; @$(MAKE) $(LINT_AND_PYTEST) PORTABILITY_OPTIONS=--names-only PYTEST_OPTIONS="-m 'not long' -rfEs --durations 15"
 smoke: $(READY)        ; @$(BIN)/python -m tests.campaigns.smoke $(PART)
 thorough: $(READY)     ; @THOROUGH=1 $(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS=-rfEs
 quick: $(READY)        ; @$(MAKE) $(LINT_AND_PYTEST) PYTEST_OPTIONS="$(QUICK_TESTS)"

@@ -1,9 +1,10 @@
-"""Checks the code that also runs on Windows. `make lint` runs it.
+"""Checks the code that also runs on Windows. `make lint` and `make smoke` run it, `make test` with --names-only.
 
 Outside kcli/system, that code must not test the platform, or import a module that only one system has. All of it must
 pass mypy for Windows, which finds names such as os.fork and signal.SIGHUP.
 """
 
+import argparse
 import subprocess
 import sys
 from collections.abc import Sequence
@@ -58,9 +59,13 @@ def _run(module: str, *arguments: str) -> int:
 
 
 def main() -> int:
+    parser = argparse.ArgumentParser(prog="python -m tools.portability", description=__doc__)
+    parser.add_argument("--names-only", action="store_true", help="do not run mypy")
+    names_only = parser.parse_args().names_only
     paths = portable_files()
     # The packages in server/ cannot import kcli.system.
-    return check_names([path for path in paths if not path.startswith((SYSTEM, "server/"))]) or check_types(paths)
+    exit_code = check_names([path for path in paths if not path.startswith((SYSTEM, "server/"))])
+    return exit_code if exit_code or names_only else check_types(paths)
 
 
 if __name__ == "__main__":

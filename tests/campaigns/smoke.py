@@ -68,6 +68,7 @@ PARTS = {
     "chaos-moving": Part("python -m tests.campaigns.chaos.moving --seconds 1 --seed 1"),
     "update": Part(f"python -m tests.conformance --only 'kcli {LAST_RELEASE}'"),
     "last-release": Part("python -m tests.campaigns.last_release --sample"),
+    "windows-types": Part("python -m tools.portability"),
     "portable": Part("python -m tests.campaigns.portable"),
     "conformance": Part("python -m tests.conformance --only 'kafka-producer-perf-test'", need_kafka),
     "differential": Part("python -m tests.campaigns.differential --seeds 2", need_kafka),

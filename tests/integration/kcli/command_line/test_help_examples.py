@@ -2,7 +2,8 @@
 
 With -b, with --context, with --json and with a closed output, it has the same exit code and the same effect on the
 cluster. On a read-only context it has no effect. Its JSON matches its schema.
-`make test` plays the six main jobs, and `make thorough` all commands.
+`make test` plays the first example of each action of the six main jobs, `make smoke` their other examples, and
+`make thorough` all commands.
 """
 
 import json
@@ -203,7 +204,17 @@ def is_json(text):
     return True
 
 
-@pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: example.line)
+def cases():
+    """Return the examples, of which all but the first of each action are marked `long`."""
+    first_examples, marked = {}, []
+    for example in EXAMPLES:
+        action = example.name, parse(example.line).values.get("action")
+        is_first = first_examples.setdefault(action, example) is example
+        marked.append(pytest.param(example, id=example.line, marks=() if is_first else pytest.mark.long))
+    return marked
+
+
+@pytest.mark.parametrize("example", cases())
 def test_example_follows_the_conventions(stage, example):
     read_only = stage.play(example, "--context", "prod", configs="read-only")
     assert (read_only.changed, read_only.records) == (set(), 0)
