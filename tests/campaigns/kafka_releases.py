@@ -2,7 +2,8 @@
 
 On each release, kcli applies a plan while the receiving broker restarts, drains that broker, and rolls the drain back.
 The throttle is measured on the brokers' segment files, so the result depends on nothing that kcli reports.
-It also lowers a replication factor and cancels a move just after a broker has crashed (`unfenced_broker`).
+It also lowers a replication factor and cancels a move just after a broker has crashed, and cancels or redirects a move
+whose original replica lags (`unfenced_broker`).
 On the KRaft releases, it then plays the maintenance guides (`maintenance_guides`), and on the newest one the table of
 states (`cluster_states`), whose drains need cordons.
 Last, it uses a TLS listener of the oldest release, and wrong rules of --connect-to on the others (`bad_links`).
@@ -29,7 +30,7 @@ from kcli.text.units import format_size
 from tests.campaigns import maintenance_guides
 from tests.campaigns.bad_links.releases import check_links
 from tests.campaigns.cluster_states import apache_kafka
-from tests.campaigns.unfenced_broker import check_unfenced_broker
+from tests.campaigns.unfenced_broker import check_lagging_original, check_unfenced_broker
 from tests.support.apache_kafka.kafka_releases import RELEASES, ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import RunningKcli
 from tests.support.waiting import SLOW_STEP_S, until
@@ -228,7 +229,7 @@ def play_guides(version: str, directory: Path, *, keeps_home: bool) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="*", metavar="VERSION", default=RELEASES)
-    parser.add_argument("--only", choices=["throttle", "fencing", "guides", "states", "links"])
+    parser.add_argument("--only", choices=["throttle", "fencing", "lagging", "guides", "states", "links"])
     options = parser.parse_args()
     failed_versions = []
     for version in options.versions:
@@ -239,6 +240,8 @@ def main() -> int:
                         Campaign(cluster, Path(name)).run()
                 if options.only in (None, "fencing"):
                     check_unfenced_broker(version, Path(name, "fencing"))
+                if options.only in (None, "lagging"):
+                    check_lagging_original(version, Path(name, "lagging"))
                 if options.only in (None, "guides") and version != ZOOKEEPER_RELEASE:
                     play_guides(version, Path(name, "one-home"), keeps_home=True)
                     play_guides(version, Path(name, "new-homes"), keeps_home=False)

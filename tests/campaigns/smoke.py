@@ -59,7 +59,7 @@ PARTS = {
     "sim-mutants": Part("python -m tests.sim.mutants"),
     "crash-states": Part("python -m tests.sim.crash_states 1"),
     "guard-mutants": Part("python -m tests.campaigns.safety_checks any-cluster-passes-the-pin"),
-    "moves": Part("python -m tests.campaigns.reassignments --seeds 2"),
+    "moves": Part("python -m tests.campaigns.reassignments --seeds 2 --brokers 2"),
     "chaos": Part("python -m tests.campaigns.chaos --seconds 1 --seed 1"),
     "chaos-cloning": Part("python -m tests.campaigns.chaos.cloning --seconds 0"),
     "chaos-copying": Part("python -m tests.campaigns.chaos.copying --seconds 1 --seed 1"),

@@ -1,4 +1,6 @@
-"""Play many seeds of both campaigns on the model, or one with its output (--seed S).
+"""Play many seeds of both campaigns on the model, and check the guard in every state of one partition.
+
+--seed S plays only that seed, and explains its failure.
 
 Usage: python -m tests.campaigns.reassignments
 """
@@ -12,6 +14,8 @@ from pathlib import Path
 
 from kcli.printing import print_result
 from tests.campaigns.reassignments.campaign import Campaign
+from tests.campaigns.reassignments.every_state.controllers import CONTROLLERS, reachable_states
+from tests.campaigns.reassignments.every_state.rules import check_healthy_cluster, check_states
 from tests.campaigns.reassignments.layouts import SIZES
 from tests.campaigns.reassignments.maintenance import Maintenance
 
@@ -30,16 +34,30 @@ def main():
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--seed", type=int)
     parser.add_argument("--size", choices=SIZES, help="default: by the seed")
-    parser.add_argument("--only", choices=["plans", "maintenance"])
+    parser.add_argument("--only", choices=["plans", "maintenance", "guard"])
+    parser.add_argument("--brokers", type=int, default=4, help="for the states of the guard")
     options = parser.parse_args()
     seeds = range(options.first, options.first + options.seeds) if options.seed is None else [options.seed]
     campaigns = {
         "plans": lambda seed, home: Campaign(seed, options.size or size_of(seed), home),
         "maintenance": Maintenance,
     }
-    names = [options.only] if options.only else campaigns
+    names = [name for name in campaigns if options.only in (None, name)]
     failures = [play(name, campaigns[name], seeds, explains=options.seed is not None) for name in names]
+    if options.only == "guard" or (options.only is None and options.seed is None):
+        check_guard(frozenset(range(options.brokers)))
     return 1 if any(failures) else 0
+
+
+def check_guard(brokers):
+    """Print a summary, or raise AssertionError with the first case that the guard gets wrong."""
+    counts = Counter()
+    for controller in CONTROLLERS:
+        states = reachable_states(controller, brokers)
+        counts["states"] += len(states)
+        counts["cases"] += check_states(controller, brokers, states)
+        counts["healthy cases"] += check_healthy_cluster(controller, brokers)
+    print_result(f"guard, {len(brokers)} brokers: " + ", ".join(f"{count} {kind}" for kind, count in counts.items()))
 
 
 def play(name, make_campaign, seeds, *, explains):

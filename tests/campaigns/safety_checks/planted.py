@@ -27,6 +27,7 @@ CHANGE_TESTS = "tests/unit/kcli/changes/test_execution.py"
 LOSS_TESTS = "tests/unit/kcli/changes/test_losses.py"
 OUTAGE_TESTS = "tests/unit/kcli/brokers/plan/test_outages.py"
 DEMOTION_TESTS = "tests/unit/kcli/reassignments/planner/test_demotion.py"
+EVERY_STATE_TESTS = "tests/campaigns/reassignments/test_every_state.py"
 HARD_RULE_TESTS = "tests/unit/kcli/reassignments/planner/test_hard_rules.py"
 ECONOMY_TESTS = "tests/unit/kcli/reassignments/planner/test_economy.py"
 
@@ -644,6 +645,30 @@ MOVING = (
         new="            if True:",
         harm="a run stops the writes to a partition",
         tests=(RUN_TESTS,),
+    ),
+    GuardBug(
+        name="a-shrink-that-adds-a-replica-does-not-wait",
+        file="kcli/reassignments/rules/isr_shrinks.py",
+        old="len(target) >= len(isr) and ",
+        new="",
+        harm="a crashed broker's replica is kept instead of a live one",
+        tests=(EVERY_STATE_TESTS,),
+    ),
+    GuardBug(
+        name="the-first-fencing-ends-the-wait",
+        file="kcli/reassignments/fencing.py",
+        old="while unfenced and ",
+        new="while unfenced == silent and ",
+        harm="after two crashes, a cancellation deletes the only live in-sync replica",
+        tests=(EVERY_STATE_TESTS,),
+    ),
+    GuardBug(
+        name="zookeeper-gets-any-second-target",
+        file="kcli/reassignments/fencing.py",
+        old=" and query_release(admin) is not Release.ZOOKEEPER",
+        new="",
+        harm="a second plan deletes the only in-sync replica",
+        tests=(EVERY_STATE_TESTS,),
     ),
     GuardBug(
         name="an-empty-list-is-appended-to",
