@@ -1,4 +1,5 @@
 # Three pods that produce to one topic at the same time. guides/measuring.md shows how to run it and merge the results.
+# This example matches Kubernetes' schemas, but is untested on a real Kubernetes cluster.
 apiVersion: batch/v1
 kind: Job
 metadata:
