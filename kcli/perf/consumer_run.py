@@ -17,6 +17,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.client.pipeline.meter import CLIENT
 from kcli.client.pipeline.network import Network
+from kcli.command_line.suggestions import suggest_command
 from kcli.errors import Failure
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask, Poll, measure
 from kcli.perf.model import RunListener
@@ -62,7 +63,7 @@ class _Consumer:
         task = self._task
         start: int = LATEST if task.from_latest else EARLIEST
         if task.group:
-            return GroupReader(self._network, self._fetcher, task.selection, task.group)
+            return GroupReader(self._network, self._fetcher, task.selection, task.group, suggest=suggest_command)
         if task.partitions is None:
             return Subscription(
                 self._network, self._fetcher, task.selection, lambda partitions: dict.fromkeys(partitions, start)
