@@ -3,7 +3,11 @@
 Broker 1 is the faulty one, and has no replicas. Broker 2 is the first leader and coordinator, and broker 3 its
 successor. A job handles some records before a change and some after it; each must arrive once, and in order.
 
-One limit is left out: with acks=0, the leader does not fail or move, since nothing tells the producer of a loss.
+Three limits are left out:
+
+- With acks=0, the leader does not fail or move, since nothing tells the producer of a loss.
+- A consumer's leader is not cut off from the controller, since its empty responses look like those of an idle topic.
+- A member has committed before its topic is recreated. A commit has no topic id, so it would apply to the new topic.
 """
 
 import asyncio
@@ -98,8 +102,7 @@ class World:
         await self._call(ApiKey.INCREMENTAL_ALTER_CONFIGS, alter_configs.IncrementalAlterConfigsRequest([resource]))
         self._first_metadata = await self._call(ApiKey.METADATA, MetadataRequest(None))
         if self.plot.fault == "cut off":
-            self.nodes.network.cut("node1", "node0")
-            self.nodes.network.cut("node0", "node1")
+            self._cut_off("node1")
 
     async def run_client(self, work: Callable[[SimNetwork], None], configs: dict[str, str]) -> None:
         connection = Connection(tuple((f"node{node}", PORT) for node in self.plot.bootstrap), configs)
@@ -157,12 +160,19 @@ class World:
                 await self._call(ApiKey.ALTER_PARTITION_REASSIGNMENTS, request)
             case "crash" | "power cut":
                 self.nodes.crash(2, power=self.plot.change == "power cut")
+            case "leader cut off":
+                self._cut_off("node2")
+                await asyncio.sleep(6)  # it is fenced, and does not know that
             case "recreation":
                 deletion = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState(TOPIC)], timeout_ms=5000)
                 await self._call(ApiKey.DELETE_TOPICS, deletion)
                 await self._create(TOPIC)
                 self.expected.clear()
         await asyncio.sleep(self.rng.uniform(0.1, 1))
+
+    def _cut_off(self, broker: str) -> None:
+        self.nodes.network.cut(broker, "node0")
+        self.nodes.network.cut("node0", broker)
 
     def stored(self) -> list[bytes | None]:
         log = self.nodes[3].broker.partition(TOPIC, 0).log
@@ -243,8 +253,17 @@ class World:
             assert received == values, f"the consumer got {received} instead of {values}"
 
         read()
+        if (self.plot.job, self.plot.change) == ("group", "recreation"):
+            self._poll_until_response(network, poll, "node2", ApiKey.OFFSET_COMMIT)
         self.turns.wait(self.change)
         read()
+
+    def _poll_until_response(self, network: SimNetwork, poll: Callable[[], object], broker: str, key: int) -> None:
+        deadline_ms = network.now_ms() + PATIENCE_MS
+        count = self.responses[broker, key]
+        while self.responses[broker, key] == count:
+            assert network.now_ms() < deadline_ms, "the member does not reach its coordinator"
+            assert not poll(), "records were delivered again"
 
     def _consume(self, network: SimNetwork) -> None:
         fetcher = Fetcher(network, FetchConfig(reset="earliest"))
@@ -283,10 +302,7 @@ class World:
 
         self._read_around_change(network, poll)
         if self.plot.change in ("move", "crash", "power cut"):
-            deadline_ms = network.now_ms() + PATIENCE_MS
-            while not self.responses["node3", ApiKey.SHARE_GROUP_HEARTBEAT]:
-                assert network.now_ms() < deadline_ms, "the member does not find its new coordinator"
-                assert not poll()
+            self._poll_until_response(network, poll, "node3", ApiKey.SHARE_GROUP_HEARTBEAT)
 
 
 async def _in_background(work: Any) -> asyncio.Task[None]:

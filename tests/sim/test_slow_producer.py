@@ -183,8 +183,15 @@ async def test_a_fenced_leader_without_a_successor_does_not_get_a_record_twice()
     await story.start([[1]], bootstrap="node2", acks="1")
     await story.produce(b"before", [0])
     story.isolate(1)
-    asyncio.get_running_loop().call_later(2 * FENCING_S, story.nodes.network.mend)
+
+    def resume():
+        """The record arrives first. If the broker knew that it is fenced, its error would count as uncertain."""
+        story.nodes.network.mend()
+        story.nodes.network.cut("node0", "node1")
+
+    asyncio.get_running_loop().call_later(2 * FENCING_S, resume)
     await story.produce(b"after", [0])
+    story.nodes.network.mend()
     await story.close()
     await asyncio.sleep(FENCING_S)
     assert (story.stored_counts(), story.failed, story.producer.repeated_count) == ([2], [], 0)

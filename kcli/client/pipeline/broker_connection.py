@@ -114,6 +114,7 @@ class BrokerConnection:
         self._correlation = 0
         self._pending: deque[PendingRequest] = deque()
         self._id_before_one_way: int | None = None  # of the last request that was pending before one without a response
+        self._is_dropped = False
         self._header_formats: dict[tuple[int, int], HeaderFormat] = {}
         self._outgoing: deque[Buffer] = deque()
         self._staging = memoryview(bytearray(STAGING_BYTES))
@@ -440,6 +441,7 @@ class BrokerConnection:
     def drop(self) -> None:
         """Close the connection, and pass None to the callbacks of all pending requests."""
         self.close()
+        self._is_dropped = True
         pending = self._pending
         self._pending = deque()
         self._outgoing.clear()
@@ -496,6 +498,8 @@ class BrokerConnection:
         for frame in responses:
             pending = self._pending  # a callback may have replaced it
             if not pending or pending[0][0] != _size.unpack_from(frame)[0]:
+                if self._is_dropped:  # by the callback of an earlier response
+                    return
                 raise Malformed(f"The broker at {self.named} sent a response without a request")
             _, header_format, _, _, on_bodies = pending.popleft()
             try:

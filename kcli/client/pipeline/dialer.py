@@ -30,6 +30,7 @@ SEED = -1  # the node id of a bootstrap server until its real id is known
 COORDINATOR = -2  # and below: a second connection to a node, for a group (see Network.coordinator_connection)
 RETURN_MS = 10_000.0  # how long to retry if brokers close the first connection: a broker takes this long to start
 SPARE_FILES = 2  # connections leave these to imports, without which not even an error can be printed
+OPTIONAL_RETRY_MS = 10_000.0  # the least time between two optional attempts for one broker
 
 Place = tuple[int, Address]  # a node, and its address in the metadata
 
@@ -90,6 +91,8 @@ class Dialer:
         self.reached_nodes: set[int] = set()  # nodes that have been connected at any time
         self.retry_at: dict[Place, float] = {}
         self._failures: dict[Place, int] = {}
+        self._optional_nodes: set[int] = set()  # whose last attempt no request has waited for
+        self._optional_retry_at: dict[Place, float] = {}
         self._finished: deque[Attempt] = deque()
 
     def close(self) -> None:
@@ -145,6 +148,7 @@ class Dialer:
 
         No attempt is started while another is in progress, or during the reconnect backoff.
         """
+        self._optional_nodes.discard(node)
         if node in self.opening or self._now_ms() < self.retry_at.get((node, address), 0):
             return False
         if can_open_files(len(self.opening) + 1 + SPARE_FILES):
@@ -157,6 +161,22 @@ class Dialer:
             self.opening[node] = address
             self.finish_attempt(node, address, TooManyConnections())
         return False
+
+    def start_optional(self, node: int, address: Address) -> bool:
+        """Like `start`, for a broker that the client can do without: a failure is neither reported nor raised.
+
+        The user may have no access to the brokers that the job does not need.
+        """
+        place = node, address
+        now_ms = self._now_ms()
+        is_due = now_ms >= max(self.retry_at.get(place, 0), self._optional_retry_at.get(place, 0))
+        if node in self.opening or not is_due or not can_open_files(len(self.opening) + 1 + SPARE_FILES):
+            return False
+        self._optional_retry_at[place] = now_ms + OPTIONAL_RETRY_MS
+        self._optional_nodes.add(node)
+        self.opening[node] = address
+        self.begin_attempt(node, address)
+        return True
 
     def _start_thread(self, node: int, address: Address) -> None:
         threading.Thread(target=self._open_in_thread, args=(node, address), daemon=True).start()
@@ -186,7 +206,7 @@ class Dialer:
                 result.close()
 
     def finished_attempts(self) -> Iterator[Attempt]:
-        """Yield each finished attempt once. A failed one starts the backoff for its address."""
+        """Yield each finished attempt once, except optional ones that failed. A failure starts a backoff."""
         while self._finished:
             attempt = self._finished.popleft()
             self.opening.pop(attempt.node, None)
@@ -194,6 +214,8 @@ class Dialer:
             if isinstance(attempt.result, BrokerConnection):
                 self._failures.pop(place, None)
                 self.retry_at.pop(place, None)
+            elif attempt.node in self._optional_nodes:
+                continue
             elif isinstance(attempt.result, Unreachable):
                 failures = self._failures[place] = self._failures.get(place, 0) + 1
                 self.retry_at[place] = self._now_ms() + self._backoff_ms(failures)

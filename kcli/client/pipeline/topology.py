@@ -8,6 +8,7 @@ from kcli.client.connection import Address
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.ids import ZERO_UUID
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponseTopic
 
 # Errors after which another broker, or a retry, may accept the batch. STALE_METADATA: the metadata is out of date.
@@ -77,7 +78,8 @@ class Topology:
     def _view(self, name: str, metadata: MetadataResponseTopic) -> TopicView:
         previous = self.topics.get(name)
         previous_leaders = previous.leaders if previous and previous.topic.id == metadata.topic_id else {}
-        leaders = {}
+        # A topic never loses partitions. Without topic ids, it may have been recreated with fewer.
+        leaders = dict(previous_leaders) if metadata.topic_id != ZERO_UUID else {}
         for partition in metadata.partitions:
             leader = Leader(partition.leader_id, partition.leader_epoch)
             previous_leader = previous_leaders.get(partition.partition_index)

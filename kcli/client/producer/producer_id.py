@@ -20,6 +20,7 @@ RETRIABLE = frozenset(
         ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
         ErrorCode.COORDINATOR_NOT_AVAILABLE,
         ErrorCode.NOT_COORDINATOR,
+        ErrorCode.NOT_CONTROLLER,
         ErrorCode.CONCURRENT_TRANSACTIONS,
     }
 )
@@ -62,7 +63,7 @@ class ProducerIdSource:
     def request_id(self) -> None:
         """Request an id, unless a request is pending. Handling the response may raise BrokerError."""
         now = self._network.now_ms()
-        link = self._network.any_connection()
+        link = self._network.any_connection(ApiKey.INIT_PRODUCER_ID)
         if self._requested or link is None or now < self._next_ms:
             return
         self._requested = True
@@ -70,6 +71,7 @@ class ProducerIdSource:
 
         def on_response(response: InitProducerIdResponse | None) -> None:
             self._requested = False
+            self._network.on_answer(ApiKey.INIT_PRODUCER_ID, link, response)
             if response is None:
                 return
             if not response.error_code:

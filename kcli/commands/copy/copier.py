@@ -132,7 +132,7 @@ class Copier:
             ranges = [offset_range for offset_range in moved if offset_range.length > 0]
             if ranges:
                 # Brokers that identify topics by name would not report that a topic was recreated.
-                self._source.network.refresh_metadata()
+                self._source.network.refresh_metadata(is_in_doubt=False)
                 self.deleted += reader.deleted
                 reader.deleted.clear()
                 self.state = self.state._replace(read={**self.state.read, **reader.log_positions()})

@@ -118,6 +118,8 @@ class CoordinatorRequests:
         handle = self._response_handler(request)
 
         def on_response(response: Any) -> None:
+            if isinstance(request, FindCoordinator):
+                self._network.on_answer(ApiKey.FIND_COORDINATOR, connection, response)
             if request_epoch == member.request_epoch:
                 self._dispatch(member.on_no_response if response is None else lambda now: handle(response, now))
 
@@ -131,7 +133,7 @@ class CoordinatorRequests:
     def _connection(self, request: Request) -> BrokerConnection | None:
         node = self._member.coordinator
         if isinstance(request, FindCoordinator) or node is None:
-            return self._network.any_connection()
+            return self._network.any_connection(ApiKey.FIND_COORDINATOR)
         if node not in self._network.topology.nodes:  # it was offline when the metadata was requested
             self._network.refresh_metadata()
         connection = self._network.coordinator_connection(node)

@@ -387,9 +387,8 @@ class ShareReader:
                     self._failure = failure
                 case FindCoordinator():
                     request = FindCoordinatorRequest(self._config.group)
-                    self._request(
-                        self._network.any_connection(), ApiKey.FIND_COORDINATOR, request, self._on_coordinator
-                    )
+                    connection = self._network.any_connection(ApiKey.FIND_COORDINATOR)
+                    self._request(connection, ApiKey.FIND_COORDINATOR, request, self._on_coordinator)
                 case ShareHeartbeat(epoch):
                     assert self._member.coordinator is not None, "it has been found"
                     configs = self._config
@@ -407,6 +406,8 @@ class ShareReader:
             return
 
         def on_response(response: Any) -> None:
+            if api == ApiKey.FIND_COORDINATOR:
+                self._network.on_answer(api, connection, response)
             now = self._network.now_ms()
             self._run(member.on_no_response(now) if response is None else handle(response, now))
 

@@ -138,7 +138,8 @@ class TransactionRequests(ProducerIdSource):
         now_ms = network.now_ms()
         connection = self._connection_for(request)
         if connection is None:
-            network.refresh_metadata()  # the node may not be in the metadata yet
+            # The node may not be in the metadata yet.
+            network.refresh_metadata(is_in_doubt=state.coordinator not in network.topology.nodes)
             if now_ms >= since_ms + CONNECT_TIMEOUT_MS:
                 self._send_all(state.on_no_response(now_ms))
             else:
@@ -149,6 +150,8 @@ class TransactionRequests(ProducerIdSource):
         handle = self._response_handler(request, connection)
 
         def on_response(response: Any) -> None:
+            if isinstance(request, FindCoordinator):
+                network.on_answer(ApiKey.FIND_COORDINATOR, connection, response)
             if request_epoch == state.request_epoch:
                 now = network.now_ms()
                 self._send_all(state.on_no_response(now) if response is None else handle(response, now))
@@ -159,7 +162,7 @@ class TransactionRequests(ProducerIdSource):
 
     def _connection_for(self, request: Request) -> BrokerConnection | None:
         if isinstance(request, FindCoordinator) or self.state.coordinator is None:
-            return self._network.any_connection()
+            return self._network.any_connection(ApiKey.FIND_COORDINATOR)
         return self._network.connection_to(self.state.coordinator)
 
     def _response_handler(

@@ -2,6 +2,8 @@
 
 from uuid import UUID
 
+import pytest
+
 from kcli.client.pipeline.topology import Leader, Topology
 from kcli_protocol.messages.metadata import (
     MetadataResponse,
@@ -60,3 +62,10 @@ def test_topic_error_in_metadata_keeps_the_known_leader() -> None:
     response = MetadataResponse(brokers=NODES, topics=(MetadataResponseTopic(5, "t", UUID(int=1)),))
     topology = known(metadata_of(1, 5), response)
     assert (topology.leader("t", 0), topology.topics["t"].error) == (Leader(1, 5), 5)
+
+
+@pytest.mark.parametrize(("first_id", "second_id", "count"), [(1, 1, 2), (1, 2, 1), (0, 0, 1)])
+def test_only_a_topic_that_may_have_been_recreated_loses_partitions(first_id: int, second_id: int, count: int) -> None:
+    larger = metadata_of(1, 5, identity=first_id)
+    larger.topics[0].partitions = (MetadataResponsePartition(0, 0, 1, 5), MetadataResponsePartition(0, 1, 2, 0))
+    assert len(known(larger, metadata_of(1, 5, identity=second_id)).topics["t"].leaders) == count
