@@ -90,6 +90,7 @@ class LineSender:
         self._skipped = SkippedLines(self._warn, is_terminal=sys.stderr.isatty())
         self._line_number = 0  # of the line that was parsed last
         self._is_stopping = False
+        self._has_warned_of_printed_records = False
         self._is_typed = task.single_value is None and standard_streams.is_terminal(line_editor.STDIN)  # noqa: TID251
         self._has_invalid_line = False  # whether an invalid line has ended the run
         self._explain_timer: threading.Timer | None = None
@@ -260,10 +261,11 @@ class LineSender:
 
         With --output json, raise Failure.
         """
-        if not plan.is_printed_record(first_line):
+        if self._has_warned_of_printed_records or not plan.is_printed_record(first_line):
             return
         problem = "These lines are whole records, as 'console-consumer --output json' prints them"
         if not self._task.reports_json:
+            self._has_warned_of_printed_records = True
             self._warn(
                 f"{problem}: each becomes the value of a new record, with its topic, partition and offset. "
                 "To copy the records: --input json"

@@ -25,6 +25,11 @@ def test_skipped_lines_and_the_end_of_the_input_take_no_time(kcli):
     assert (kcli.cluster.values(), code) == ([b"a"], 0)
 
 
+def test_the_warning_about_printed_records_is_not_repeated_for_each_skipped_line(kcli):
+    _, err, _ = kcli(f"{SLOWLY} --parse-key --skip-message-on-error", b'{"topic":"t","partition":0,"offset":0}\n' * 3)
+    assert (err.count("These lines are whole records"), err.count("(skipped)")) == (1, 3)
+
+
 def test_a_dry_run_does_not_wait(kcli):
     assert kcli(f"{SLOWLY} --dry-run", b"a\nb\n") == (b"Would write 2 records to t.\nNothing was changed.\n", "", 0)
 
