@@ -56,7 +56,13 @@ def test_each_pause_of_the_brokers_lets_only_a_tenth_of_a_second_pile_up():
 
 
 def test_a_distant_cluster_gets_the_full_rate_after_the_first_round_trip():
-    assert between(send(1000, 2000, acknowledged_at=lambda sent_ms: sent_ms + 600), 605, 1605) == 1000
+    counts = send(1000, 3000, acknowledged_at=lambda sent_ms: sent_ms + 600)
+    assert (between(counts, 601, 3000), max(counts)) == (2995 - 600, 2995)
+
+
+def test_the_requests_to_a_distant_cluster_are_spread_over_its_round_trip():
+    counts = send(1000, 3000, acknowledged_at=lambda sent_ms: sent_ms + 200)
+    assert [count for time_ms, count in counts.items() if time_ms >= 2000] == [50] * 20
 
 
 def test_the_rate_recovers_if_the_latency_stays_high():
