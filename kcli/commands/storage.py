@@ -226,7 +226,12 @@ def random_uuid() -> Report:
 
 def _voters(node: "FormattedNode", standalone: bool, initial: str | None) -> tuple[FirstVoter, ...]:
     if initial is not None:
-        return plan.parse_first_voters(initial)
+        try:
+            return plan.parse_first_voters(initial)
+        except Failure as failure:  # Kafka's messages do not say which option is wrong
+            syntax = "--initial-controllers takes a comma-separated list of ID@HOST:PORT:DIRECTORY-ID."
+            failure.advice = failure.advice or syntax
+            raise
     if not standalone:
         return ()
     from kcli.server_files import new_id

@@ -102,9 +102,10 @@ class TargetWriter:
     def write_until_rejected(
         self, batches: Mapping[TopicPartition, Sequence[Batch]]
     ) -> dict[TopicPartition, RejectedRecords]:
-        """Write batches until each partition has acknowledged them all or rejected records, and return the rejections.
+        """Produce the batches, and return the records that brokers have rejected, by partition.
 
-        The next write may continue a partition that rejected records. After a Failure, some batches may have arrived.
+        A partition stops at its first rejection while the others continue; a later call may write to it again.
+        Raises Failure, in which case some batches may already be stored.
         """
         rejections = self._producer.write(batches)
         self.check(batches)

@@ -19,9 +19,10 @@ MARKERS = {
 
 
 def draw_curve(result: render.Row, path: str) -> None:
-    """Plot latency over rate as a PNG.
+    """Save a PNG that plots the latency of each step of the search against its throughput.
 
-    The lines join only the rates that were met, up to the highest. Raises ConfigurationError.
+    Lines connect the steps that passed. A step that failed, or passed only briefly, gets a marker of its own.
+    Raises ConfigurationError.
     """
     figure = plot.new_figure(SIZE_INCHES)
     axes = figure.subplots()

@@ -257,3 +257,14 @@ def test_random_ids_are_valid(work: Path) -> None:
     ids = {new_id() for _ in range(1000)}
     assert len(ids) == 1000
     assert all(re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_-]{21}", id_) for id_ in ids)
+
+
+@pytest.mark.parametrize(
+    ("voter", "message"),
+    [("1@", "No hostname found after node id."), ("@a:9093", "Invalid @ at beginning of dynamic voter string.")],
+)
+def test_the_advice_for_an_invalid_voter_names_its_option(work: Path, voter: str, message: str) -> None:
+    (work / "node.properties").write_text(NODE.replace("voters=1@", "bootstrap.servers="))
+    _, err, code = storage(work, "format", "-c", "node.properties", "-t", CLUSTER, f"--initial-controllers={voter}")
+    advice = "--initial-controllers takes a comma-separated list of ID@HOST:PORT:DIRECTORY-ID."
+    assert (err.splitlines(), code) == ([message, advice], 1)

@@ -426,7 +426,6 @@ def test_a_count_fails_at_an_offset_that_does_not_exist(kcli: Kcli, options: str
     ],
 )
 def test_a_list_or_pattern_in_the_place_of_a_topic_is_explained(kcli: Kcli, word: str, advice: str) -> None:
-    advice = advice.format(kcli.cluster.bootstrap)
     assert kcli(f"consume {word}") == (b"", f"Invalid topics: [{word}]\n{advice}\n", 1)
 
 
