@@ -1,6 +1,6 @@
 """Reads the records that one statement needs, and makes them its tables."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import cache, cached_property, partial
 from typing import NamedTuple
@@ -26,7 +26,7 @@ from kcli.records.ranges import options as range_options
 from kcli.records.ranges.offset_range import Estimate, OffsetRange, describe_size, total
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.reader import RangeReader
-from kcli.records.ranges.source import RangeSource
+from kcli.records.ranges.source import SAMPLED_RANGES, RangeSource
 from kcli.records.registry import discovery
 from kcli.records.serialization import Notation
 from kcli.records.serialization.decoder import RecordDecoder
@@ -97,16 +97,15 @@ class TopicReading:
         self._check_names()
         # A statement that has a row without any record is an aggregate: it needs all of them, whatever its LIMIT.
         may_stop = self._needs.row_limit == 0 or (self._needs.row_limit is not None and self._count_rows() == 0)
-        source = RangeSource(self._connection, committed=self._options.committed, notice=print_message)
-        with self._bar, source:
+        with self._bar, self._open_source() as source:
             ranges = self._choose_ranges(source, admin)
-            size = total(source.estimate(ranges).values())
+            size = source.estimate_roughly(ranges)
             self._announce(ranges, size, may_stop=may_stop)
             chunks = self._read_chunks(source.read(ranges, rate=self._options.rate))
             if may_stop:
-                self._load_until_limit(chunks, size)
+                self._load_until_limit(chunks, partial(self._confirm, ranges, size))
             else:
-                self._confirm(size)
+                self._confirm(ranges, size)
                 self._load_all(chunks)
         for line in dict.fromkeys([*self._publish(), *self._problems()]):
             print_message(line)
@@ -171,6 +170,9 @@ class TopicReading:
         except duckdb.Error:
             return None
 
+    def _open_source(self) -> RangeSource:
+        return RangeSource(self._connection, committed=self._options.committed, notice=print_message)
+
     def _choose_ranges(self, source: RangeSource, admin: Admin) -> list[OffsetRange]:
         chosen = topic_ranges.find_ranges(source, admin, self._needs.topics, read_to_end=self._options.read_to_end)
         for line in source.open_transactions(chosen.partitions):
@@ -184,8 +186,12 @@ class TopicReading:
         if self._options.announces:
             print_message(f"Reading {amount} from {count_of(len(ranges), 'partition')} of {few_of(self._tables)}.")
 
-    def _confirm(self, size: Estimate) -> None:
+    def _confirm(self, ranges: Sequence[OffsetRange], size: Estimate) -> None:
         max_bytes = self._options.max_bytes
+        if max_bytes is not None and len(ranges) > SAMPLED_RANGES and not size.is_exact:
+            # A partition that the rough estimate has left out may have much larger records.
+            with self._open_source() as source:
+                size = total(source.estimate(ranges).values())
         if max_bytes is not None and size.bytes > max_bytes:
             raise Failure(
                 f"The statement would read {format_size(size.bytes)}, but the limit is {format_size(max_bytes)}.",
@@ -205,7 +211,7 @@ class TopicReading:
             if storing is not None:
                 storing.result()
 
-    def _load_until_limit(self, chunks: Iterator[Chunk], size: Estimate) -> None:
+    def _load_until_limit(self, chunks: Iterator[Chunk], confirm: Callable[[], None]) -> None:
         """Load records until the statement returns enough rows for its LIMIT.
 
         The statement is retried whenever the record count has doubled.
@@ -221,7 +227,7 @@ class TopicReading:
             if (self._count_rows() or 0) >= (self._needs.row_limit or 0):
                 return
             if not next_try:
-                self._confirm(size)
+                confirm()
             next_try = 2 * chunk.records_so_far
 
     def _store(self, chunk: Chunk) -> None:

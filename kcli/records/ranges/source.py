@@ -1,6 +1,8 @@
 """A cluster from which offset ranges are read: lists partitions, resolves bounds to offsets, and estimates sizes."""
 
+from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from math import ceil
 from types import TracebackType
 from typing import Self
 from uuid import UUID
@@ -20,7 +22,7 @@ from kcli.errors import BrokerError, Failure, Unreachable, few_of
 from kcli.records.ranges.identity import TopicIdentities
 from kcli.records.ranges.last_records import LastRecords
 from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
-from kcli.records.ranges.offset_range import EVERYTHING, Bounds, Estimate, OffsetRange, ReadProgress, extrapolate
+from kcli.records.ranges.offset_range import EVERYTHING, Bounds, Estimate, OffsetRange, ReadProgress, extrapolate, total
 from kcli.records.ranges.reader import RangeReader, without_waiting
 from kcli.text.spelling import similar_topics
 from kcli_protocol.errors import ErrorCode
@@ -28,6 +30,7 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 SAMPLES = 3  # how many places of a range an estimate samples
 SAMPLE_BYTES = 1 << 16  # the bytes read per sample
+SAMPLED_RANGES = 100  # of each topic, for a rough estimate
 # Less than a consumer's: copy and sql also hold 32 MB of records in several forms, and a copy reads two clusters.
 SHARED_FETCH_BYTES = 60 << 20
 LEADER_TIMEOUT_MS = 10_000.0  # how long a partition may have no leader when its offsets are needed
@@ -232,6 +235,24 @@ class RangeSource:
                 )
                 samples[part.topic_partition] = samples[part.topic_partition]._replace(offsets_read=offsets_read)
         return {partition: extrapolate(sample, sample.offsets) for partition, sample in samples.items()}
+
+    def estimate_roughly(self, ranges: Sequence[OffsetRange]) -> Estimate:
+        """Estimate the total size from at most SAMPLED_RANGES of each topic. Each stands for the next shorter ones."""
+        by_topic = defaultdict[str, list[OffsetRange]](list)
+        for part in sorted(ranges, key=lambda part: -part.length):
+            if part.length:
+                by_topic[part.topic].append(part)
+        represented_offsets = dict[OffsetRange, int]()
+        for parts in by_topic.values():
+            step = ceil(len(parts) / SAMPLED_RANGES)
+            for first in range(0, len(parts), step):
+                represented_offsets[parts[first]] = sum(part.length for part in parts[first : first + step])
+        sizes = self.estimate(list(represented_offsets))
+        for part, length in represented_offsets.items():
+            if length > part.length:
+                records, size, _ = sizes[part.topic_partition]
+                sizes[part.topic_partition] = extrapolate(ReadProgress(part.length, length, records, size), length)
+        return total(sizes.values())
 
     def read(
         self,

@@ -9,7 +9,7 @@ from kcli.errors import ConfigurationError, Failure
 from kcli.records.ranges.offset_range import Bounds, Estimate, OffsetRange, ReadProgress
 from kcli.records.ranges.options import parse_bounds, parse_bytes, parse_time
 from kcli.records.ranges.progress import progress_line
-from kcli.records.ranges.source import RangeSource, UnknownTopic
+from kcli.records.ranges.source import SAMPLED_RANGES, RangeSource, UnknownTopic
 from kcli_protocol.records.batch import header
 from kcli_protocol.records.body import of_batch
 from tests.support.fake_brokers.log_broker import LogCluster
@@ -65,6 +65,17 @@ def test_a_large_range_is_estimated_from_samples() -> None:
         for _ in range(90):
             cluster.logs[T0].append(data)
         assert source.estimate(source.resolve([T0])) == {T0: Estimate(900, 90 * len(data), is_exact=False)}
+
+
+def test_a_rough_estimate_reads_only_some_partitions_of_a_wide_topic() -> None:
+    count = 2 * SAMPLED_RANGES
+    sampled, other = batch([b"a"]), batch([b"larger"])
+    with LogCluster({"t": count}) as cluster, opened(cluster) as source:
+        for partition in range(count):
+            cluster.logs["t", partition].append(other if partition % 2 else sampled)
+        ranges = source.resolve(source.partitions(["t"]))
+        assert source.estimate_roughly(ranges) == Estimate(count, count * len(sampled), is_exact=False)
+        assert source.estimate_roughly(ranges[:2]) == Estimate(2, len(sampled + other), is_exact=True)
 
 
 def test_records_deleted_during_the_read_are_reported() -> None:

@@ -10,6 +10,7 @@ import pytest
 from confluent_kafka import Producer
 
 from kcli import cli
+from kcli.records.ranges.source import SAMPLED_RANGES
 from kcli.records.serialization import framing
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import free_port
@@ -226,6 +227,15 @@ def test_statement_that_would_read_more_than_max_size_is_rejected(sql):
     out, err, code = sql("SELECT count(*) FROM orders.created", "--max-size", "1kB")
     assert (out, code) == ("", 1)
     assert err.endswith("but the limit is 1.0 kB.\nAdd a condition on timestamp, partition or offset.\n")
+
+
+def test_max_size_counts_the_partitions_that_the_first_estimate_leaves_out(sql, node):
+    count = SAMPLED_RANGES + 1
+    records = ({"partition": index, "value": "x" * (100_000 if index == 1 else 1)} for index in range(count))
+    write(node, "wide", records, partitions=count)
+    _, err, code = sql("SELECT count(*) FROM wide", "--max-size", "50kB")
+    assert err.startswith(f"Reading about {count} records, 7.0 kB")
+    assert (code, "would read 107" in err) == (1, True)
 
 
 def test_sql_without_duckdb_explains_how_to_install_its_libraries(sql, monkeypatch):
