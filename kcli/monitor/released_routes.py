@@ -55,14 +55,17 @@ class ReleasedRoutes:
             selection["partition"] = partition
         records: list[Row] = []
         failed: list[str] = []
+        is_complete = False
         deadline_s = time.monotonic() + SEARCH_LIMIT_S
         with closing(self._endpoints.queries.records(selection, _record)) as events:
             for event in events:
                 records += event.get("records", ())
                 failed += event.get("notices", ())
-                if len(records) >= MAX_RECORDS or event.get("cursor") == "":
+                is_complete |= event.get("cursor") == ""
+                # The last event, which follows the search, can explain an empty result.
+                if len(records) >= MAX_RECORDS or (is_complete and records):
                     break
-                if time.monotonic() > deadline_s:
+                if not is_complete and time.monotonic() > deadline_s:
                     failed.append(f"The search was stopped after {SEARCH_LIMIT_S} s.")
                     break
         return {"records": records[:MAX_RECORDS], "failed": failed}

@@ -6,7 +6,7 @@ a lock has returned. So there the main thread waits in short steps, and leaves o
 
 import sys
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from functools import wraps
 from typing import TYPE_CHECKING, ParamSpec, TypeVar
 
@@ -18,6 +18,8 @@ LONGEST_WAIT_S = STEP_S if sys.platform == "win32" else float("inf")
 
 Arguments = ParamSpec("Arguments")
 Result = TypeVar("Result")
+# Passes on the steps of a wait, and does other work between them.
+StepLoop = Callable[[Iterable[object]], Iterable[object]]
 
 
 def wait(attempt: Callable[[float | None], Result], timeout_s: float | None) -> Result:
@@ -57,6 +59,29 @@ def in_thread(function: Callable[Arguments, Result]) -> Callable[Arguments, Resu
             thread.shutdown(wait=False)
 
     return call
+
+
+def call_beside(function: Callable[[], Result], iterate: StepLoop) -> "Future[Result]":
+    """Call a function in another thread, and return its finished future. Meanwhile `iterate` gets a step every STEP_S.
+
+    If `iterate` raises, the call is abandoned, and does not delay the end of the process.
+    """
+    import contextvars  # few runs need these
+    import threading
+    from concurrent.futures import Future
+
+    future = Future[Result]()
+
+    def call() -> None:
+        try:
+            future.set_result(function())
+        except BaseException as error:
+            future.set_exception(error)
+
+    threading.Thread(target=contextvars.copy_context().run, args=[call], daemon=True).start()
+    for _ in iterate(iter(lambda: is_done(future, STEP_S), True)):
+        pass
+    return future
 
 
 def is_done(future: "Future[Result]", timeout_s: float | None) -> bool:

@@ -18,7 +18,7 @@ from kcli.commands.console_consumer.output_queue import OutputQueue, PrintedReco
 from kcli.commands.console_consumer.printer import FLUSH_BYTES, Printer, Source
 from kcli.commands.console_consumer.skipped_records import SkippedRecords
 from kcli.errors import Failure
-from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
 from kcli.records.render.console import Formatter, Record
 
 
@@ -41,10 +41,16 @@ class GroupPrinter(Printer, GroupListener):
         check: Callable[[], None],
         now_ms: Callable[[], float],
         skipped: SkippedRecords | None = None,
+        wait_for_registry: Callable[[UndecidedRecord, Callable[[], bool]], None] | None = None,
     ) -> None:
-        """Create the printer. `check` is a callback that raises Stopped when the consumer must exit."""
+        """Create the printer. `check` is a callback that raises Stopped when the consumer must exit.
+
+        `wait_for_registry` gets an undecided record, and a function that says whether it is still needed.
+        Without it, such a record ends the run.
+        """
         super().__init__(formatter, record_filter, remaining, skip=skip)
         self._skipped = skipped
+        self._wait_for_registry = wait_for_registry
         self._out = out
         self._check = check
         self._now_ms = now_ms
@@ -66,6 +72,17 @@ class GroupPrinter(Printer, GroupListener):
         """Print a batch, unless its partition was revoked while writing earlier batches of the same fetch."""
         if batch.topic_partition not in self._given_up:
             super().print_batch(batch)
+
+    def _wait_for_schema(self, batch: FetchedBatch, undecided: UndecidedRecord) -> bool:
+        def is_needed() -> bool:
+            return self.remaining > 0 and batch.topic_partition not in self._given_up
+
+        self.write()
+        if is_needed():
+            if self._wait_for_registry is None:
+                raise undecided
+            self._wait_for_registry(undecided, is_needed)
+        return is_needed()
 
     def _print(self, source: Source, matching: Sequence[Record]) -> None:
         # Revoking queued records raises `remaining` again. Printing would then continue after records that it cut off.

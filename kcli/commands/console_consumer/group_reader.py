@@ -15,7 +15,9 @@ from kcli.commands.console_consumer.group_printer import GroupPrinter
 from kcli.commands.console_consumer.reader import LEADER_TIMEOUT_MS, RECORDS, START_TIMEOUT_MS, ReadTask, TaskReader
 from kcli.commands.console_consumer.skipped_records import SkippedRecords
 from kcli.errors import FAILED, Failure
+from kcli.records.plan.record_filter import UndecidedRecord
 from kcli.records.ranges.leaderless import LeaderlessPartitions, partition_names
+from kcli.records.search import wait_for_registry
 from kcli.text.units import count_of
 from kcli.waits import Wait
 
@@ -55,7 +57,9 @@ class MemberReader(TaskReader):
             check=check,
             now_ms=network.now_ms,
             skipped=skipped,
+            wait_for_registry=None if task.until_end else self._wait_for_registry,
         )
+        task.formatter.wait_with(self.printer.iterate)
         self._fetcher = fetcher = Fetcher(network, task.configs)
         self._leaderless = LeaderlessPartitions(network, fetcher, tuple)
         self.printer.member = self._member = GroupReader(
@@ -103,6 +107,20 @@ class MemberReader(TaskReader):
                 return
             elif self._out.is_closed:
                 return
+
+    def _wait_for_registry(self, undecided: UndecidedRecord, is_needed: Callable[[], bool]) -> None:
+        """Stay in the group until the registry is back. Raises UndecidedRecord after --timeout-ms."""
+        deadline_ms = self._now_ms() + self._task.timeout_ms
+
+        def keep_waiting() -> bool:
+            self._check()
+            if self._now_ms() >= deadline_ms or self._out.is_closed:
+                raise undecided
+            self._member.mark_read({})  # this wait does not count for max.poll.interval.ms
+            self._member.keep_membership()
+            return is_needed()
+
+        wait_for_registry(undecided, self._network, keep_waiting)
 
     def _on_timeout(self, timeout_ms: float) -> None:
         member = self._member

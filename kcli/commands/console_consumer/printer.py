@@ -11,7 +11,7 @@ from kcli.commands.console_consumer.searched_records import SearchedRecords
 from kcli.errors import Failure
 from kcli.printing import print_message
 from kcli.records.consoles.runs import UnprintableRecord
-from kcli.records.plan.record_filter import RecordFilter, header_fields
+from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord, header_fields
 from kcli.records.render.console import Formatter, Record, original
 from kcli_protocol.records.batch import TRANSACTIONAL
 from kcli_protocol.records.batch import Record as BatchRecord
@@ -59,9 +59,19 @@ class Printer:
             self.print_batch(batch)
 
     def print_batch(self, batch: FetchedBatch) -> None:
-        """Print the matching records of a batch, up to the limit."""
-        if self.remaining > 0:
-            self._print(batch, self.matching_records(batch))
+        """Print the matching records of a batch, up to the limit. Raises UndecidedRecord."""
+        end = batch.end
+        while self.remaining > 0:
+            matching, undecided = self._filter.search(batch, self.iterate)
+            self._print(batch, matching)
+            if undecided is None or not self._wait_for_schema(batch, undecided):
+                return
+            batch.start = batch.end
+            batch.end = end
+
+    def _wait_for_schema(self, batch: FetchedBatch, undecided: UndecidedRecord) -> bool:
+        """Return whether to search the rest of the batch. Only a member of a group can wait."""
+        raise undecided
 
     def _print(self, source: Source, matching: Sequence[Record]) -> None:
         records = self._formatter.decoded(matching[: self.remaining], source.topic, source.partition, self.iterate)
@@ -74,9 +84,16 @@ class Printer:
             try:
                 texts.append(self._text(source, records[start : start + RECORDS_PER_STEP]))
             except Failure:
+                self._count_searched(source)
                 self._print_one_by_one(source, records, next_offset)
                 return
+        self._count_searched(source)
         self._add(source, b"".join(texts), next_offset, records)
+
+    def _count_searched(self, source: Source) -> None:
+        """Count a batch together with its matches, since a signal can end the work on it before that."""
+        if isinstance(source, FetchedBatch) and not self._filter.selects_all:
+            self.searched.add(source)
 
     def print_record(self, topic: str, partition: int, has_append_time: bool, record: Record) -> None:
         """Print one matching record, unless the limit is reached. Raises UnprintableRecord, unless it is skipped."""
@@ -94,11 +111,11 @@ class Printer:
 
     def matching_records(self, batch: FetchedBatch) -> Sequence[BatchRecord]:
         """Return the batch's records that match the filter, and add the batch to the search statistics."""
-        if self._filter.selects_all:
-            return batch.records()
-        self.searched.add(batch)
-        candidates = batch.records_at(self._filter.positions)
-        return [record for record in self.iterate(candidates) if self._filter.selects(record, batch.topic)]
+        matching, undecided = self._filter.search(batch, self.iterate)
+        if undecided:
+            raise undecided
+        self._count_searched(batch)
+        return matching
 
     def _count_hidden_matches(self, records: Sequence[Record]) -> None:
         """Count the records that match the search only in a key or header that is not printed."""

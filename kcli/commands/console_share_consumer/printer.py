@@ -62,12 +62,10 @@ class SharePrinter:
                 return
             self.remaining -= 1
             position = f"{delivered.topic_partition} at offset {record.offset}"
+            # Decoding may send heartbeats, whose failures must not reject the record.
+            decoded = self._formatter.decoded([record], *delivered.topic_partition)
             try:
-                text = self._formatter.records(
-                    *delivered.topic_partition,
-                    delivered.append_time,
-                    self._formatter.decoded([record], *delivered.topic_partition),
-                )
+                text = self._formatter.records(*delivered.topic_partition, delivered.append_time, decoded)
             except Failure as failure:
                 self.count += 1  # Kafka's tool counts it, too
                 if rejects:

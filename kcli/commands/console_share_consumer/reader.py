@@ -85,6 +85,7 @@ class ShareGroupReader(ConsoleReader):
             now_ms=network.now_ms,
             with_heartbeats=lambda records: self._reader.with_heartbeats(records, self._write_and_check),
         )
+        task.formatter.wait_with(lambda steps: self._reader.with_heartbeats(steps, self._write_and_check))
 
     def _read(self) -> None:
         task = self._task

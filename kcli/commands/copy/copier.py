@@ -21,13 +21,14 @@ from kcli.commands.copy.journal import CopyState, Round, TargetWrite, to_documen
 from kcli.commands.copy.packing import Packed
 from kcli.commands.copy.plan import Comparison, LeftRecords, Route
 from kcli.errors import BrokerError, Failure
-from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.reader import RangeReader
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli.records.resumable.run_journal import RunJournal
 from kcli.records.resumable.target_writer import Arrived, TargetWriter
+from kcli.records.search import wait_for_registry
 from kcli_protocol.errors import ErrorCode
 
 # A round ends with the fetch response that exceeds one of these limits.
@@ -103,9 +104,7 @@ class Copier:
         Raises Failure, Stopped.
         """
         try:
-            if self.state.round:
-                self._finish_interrupted(self.state.round)
-            self._copy_remaining()
+            self._copy()
             # A source that is deleted after it was read does no harm.
             with suppress(UnknownTopic):
                 self._source.check_identity()
@@ -120,6 +119,19 @@ class Copier:
         finally:
             self._save()
 
+    def _copy(self) -> None:
+        while True:
+            try:
+                if self.state.round:
+                    self._finish_interrupted(self.state.round)
+                self._copy_remaining()
+                return
+            except UndecidedRecord as undecided:
+                if not self._task.follow:
+                    raise
+                self._save()
+                wait_for_registry(undecided, self._source.network)
+
     def _copy_remaining(self) -> None:
         task = self._task
         self._journal.save(to_document(self.state))
@@ -133,10 +145,15 @@ class Copier:
             if ranges:
                 # Brokers that identify topics by name would not report that a topic was recreated.
                 self._source.network.refresh_metadata(is_in_doubt=False)
-                self.deleted += reader.deleted
+                packed = self._pack(batches, task.routes, ranges, corrupt)
+                self.deleted += _packed_parts(reader.deleted, packed)
                 reader.deleted.clear()
-                self.state = self.state._replace(read={**self.state.read, **reader.log_positions()})
-                self._write_round(ranges, self._pack(batches, task.routes, ranges, corrupt))
+                read = reader.log_positions()
+                read |= {tp: read[tp].moved_back(end) for tp, end in packed.ends.items() if tp in read}
+                self.state = self.state._replace(read={**self.state.read, **read})
+                self._write_round(_packed_parts(ranges, packed), packed)
+                if packed.undecided:
+                    raise packed.undecided
             else:
                 self._save()
             if task.follow:
@@ -154,7 +171,7 @@ class Copier:
         `corrupt` is the reader's list of batches with a wrong CRC, and is emptied.
         """
         packed = packing.pack(batches, routes, self._task.filter, self._task.translate)
-        ends = {offset_range.topic_partition: offset_range.end for offset_range in ranges}
+        ends = {offset_range.topic_partition: offset_range.end for offset_range in _packed_parts(ranges, packed)}
         for batch, corruption in corrupt:
             batch.end = min(batch.end, ends.get(batch.topic_partition, 0))
             if batch.end > max(batch.start, batch.head.base_offset):
@@ -188,6 +205,8 @@ class Copier:
         reader = self._source.read(interrupted.ranges, rate=self._task.rate, after=self.state.read)
         corrupt = reader.skip_corrupt_batches()
         packed = self._pack(list(reader), interrupted.routes, interrupted.ranges, corrupt)
+        if packed.undecided:  # only the whole round can be compared with what has arrived
+            raise packed.undecided
         packed.leave_out(interrupted.rejected)
         with topics.at_target(self._target_cluster):
             arrived = self._read_interrupted(interrupted)
@@ -324,3 +343,9 @@ class Copier:
         if state is not self._saved_state:
             self._journal.save(to_document(state))
             self._saved_state = state
+
+
+def _packed_parts(ranges: Sequence[OffsetRange], packed: Packed) -> list[OffsetRange]:
+    """Return the parts of the ranges that precede the offsets at which an undecided record has ended the packing."""
+    parts = [part._replace(end=min(part.end, packed.ends.get(part.topic_partition, part.end))) for part in ranges]
+    return [part for part in parts if part.length > 0]

@@ -16,7 +16,7 @@ from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, own_records
 from kcli.client.pipeline.encoding import Batch, BatchList
 from kcli.client.producer.partitioner import partitions_by_key
 from kcli.commands.copy.plan import LeftRecords, Route
-from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli_protocol.records.batch import APPEND_TIME, DELETE_HORIZON, HEADER_SIZE, Record
 
@@ -42,6 +42,9 @@ class Packed:
     """The record batches to produce to each target partition, with the source offset of every record.
 
     unreadable  the source batches whose records were needed and could not be decoded
+
+    If the filter could not decide on a record, `undecided` says why, and `ends` has the offset of the first record that
+    was not packed, for each source partition that has one.
     """
 
     def __init__(
@@ -49,10 +52,14 @@ class Packed:
         batches: dict[TopicPartition, list[Batch]],
         origins: Mapping[TopicPartition, list[_Origin]],
         unreadable: list[LeftRecords],
+        undecided: UndecidedRecord | None = None,
+        ends: Mapping[TopicPartition, int] = {},
     ) -> None:
         self.batches = batches
         self._origins = origins
         self.unreadable = unreadable
+        self.undecided = undecided
+        self.ends = ends
 
     def origins_of(self, target: TopicPartition, reasons: Mapping[int, str]) -> list[LeftRecords]:
         """Map records that `target` rejected back to their source partitions and offsets.
@@ -99,12 +106,20 @@ def pack(
     targets = defaultdict[TopicPartition, BatchList](BatchList)
     origins = defaultdict[TopicPartition, list[_Origin]](list)
     unreadable = []
+    undecided = None
+    ends = dict[TopicPartition, int]()
     for batch in sorted(batches, key=lambda batch: (batch.topic, batch.partition)):
         route = routes[batch.topic]
         head = batch.head
         source = batch.topic_partition
+        if undecided:
+            ends.setdefault(source, max(batch.start, head.base_offset))
+            continue
         try:
-            records = _records_to_encode(batch, route, record_filter, translate)
+            selected, undecided = (None, None) if record_filter.selects_all else record_filter.search(batch)
+            if undecided:
+                ends[source] = batch.end
+            records = _records_to_encode(batch, route, selected, translate)
         except Corrupt as corruption:
             unreadable.append(left_batch(batch, corruption))
             continue
@@ -127,7 +142,7 @@ def pack(
         target: [part for batch in batch_list.close() for part in _split(batch, limits[target.topic])]
         for target, batch_list in targets.items()
     }
-    return Packed(packed, origins, unreadable)
+    return Packed(packed, origins, unreadable, undecided, ends)
 
 
 def left_batch(batch: FetchedBatch, corruption: Corrupt) -> LeftRecords:
@@ -136,10 +151,9 @@ def left_batch(batch: FetchedBatch, corruption: Corrupt) -> LeftRecords:
 
 
 def _records_to_encode(
-    batch: FetchedBatch, route: Route, record_filter: RecordFilter, translate: Translate | None
+    batch: FetchedBatch, route: Route, selected: list[Record] | None, translate: Translate | None
 ) -> list[Record] | None:
     """Return the records to re-encode, or None if the batch can be copied byte for byte. Raises Corrupt."""
-    selected = None if record_filter.selects_all else _selected_records(batch, record_filter)
     if translate and (translated := translate(batch, selected)) is not None:
         return translated
     fits = route.max_batch_bytes is None or batch.head.size <= route.max_batch_bytes
@@ -205,12 +219,6 @@ def _split(batch: Batch, limit: int | None) -> list[Batch]:
     count = max(int(batch.count * FILL * limit / batch.size), 1)
     parts = (_encode(records[first : first + count], batch.codec) for first in range(0, batch.count, count))
     return [piece for part in chain.from_iterable(parts) for piece in _split(part, limit)]
-
-
-def _selected_records(batch: FetchedBatch, record_filter: RecordFilter) -> list[Record]:
-    return [
-        record for record in batch.records_at(record_filter.positions) if record_filter.selects(record, batch.topic)
-    ]
 
 
 def _can_copy_verbatim(batch: FetchedBatch) -> bool:

@@ -12,6 +12,7 @@ from kcli.commands.copy.run import CopyRequest, CopyRun
 from kcli.errors import UsageError
 from kcli.records.plan.record_filter import RecordFilter, record_filter
 from kcli.records.ranges import options as range_options
+from kcli.records.search import Search
 from kcli.records.serialization.decoder import RecordDecoder, record_decoder
 from kcli.report import Report
 
@@ -77,6 +78,7 @@ def copy_records(connection: Connection, selection: SelectionOptions, typed: Cop
     range_options.note_case_sensitive_filters(
         selection.key, selection.key_regex, selection.header, ignore_case=selection.ignore_case
     )
+    search = Search(_filter(selection, decoder), decoder, is_strict=True)
     request = CopyRequest(
         source=source,
         target=_target(typed) or source,
@@ -92,9 +94,10 @@ def copy_records(connection: Connection, selection: SelectionOptions, typed: Cop
             changes=True,
             offsets=(selection.from_offset, selection.until_offset),
         ),
-        filter=_filter(selection, decoder),
+        filter=search.filter,
         new_filter=partial(_filter, selection),
         filter_problems=decoder.problems,
+        binary_notes=search.binary_notes,
         committed=selection.isolation_level == "read_committed",
         rate=range_options.parse_bytes("--limit-rate", typed.limit_rate),
         create=typed.create,

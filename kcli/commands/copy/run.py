@@ -44,6 +44,7 @@ class CopyRequest(NamedTuple):
     selection        the record selection options as typed; different options identify a different copy
     new_filter       makes a filter like `filter` with another decoder
     filter_problems  returns sentences about the records that the filter could not decode
+    binary_notes     returns the notes for a filter that has matched nothing
     """
 
     source: NamedCluster
@@ -65,6 +66,7 @@ class CopyRequest(NamedTuple):
     restart: bool
     dry_run: bool
     yes: bool
+    binary_notes: Callable[[], Sequence[str]] = tuple
 
 
 class CopyRun:
@@ -316,6 +318,9 @@ class CopyRun:
             errors.append(render.copies_deleted(deleted_copies))
         for problem in request.filter_problems():
             self._warn(problem)
+        if not (last.totals.records or last.round or last.left):
+            for note in request.binary_notes():
+                print_message(note)
         result = CopyResult(
             totals=last.totals,
             earlier_records=state.totals.records,

@@ -15,6 +15,7 @@ from kcli.commands.dead_letters.replay import Replay, ReplayRules
 from kcli.commands.dead_letters.selection_options import SelectionOptions, select_records
 from kcli.commands.dead_letters.summary import summarize_queue
 from kcli.errors import UsageError
+from kcli.printing import print_message
 from kcli.records.ranges import options as range_options
 from kcli.records.serialization.decoder import record_decoder
 from kcli.report import Report
@@ -97,10 +98,14 @@ def replay(connection: Connection, typed: SelectionOptions, rules: ReplayRules, 
 
     Each record is replayed once: later runs on this machine skip it. Nothing is deleted.
     """
-    selection = select_records(typed, record_decoder(connection), changes=True)
+    decoder = record_decoder(connection)
+    selection = select_records(typed, decoder, changes=True)
     with ExitStack() as stack:
         run = Replay(connection, selection, rules, stack, yes=yes)
-        return run.dry_run() if dry_run else run.run()
+        report = run.dry_run() if dry_run else run.run()
+    for line in decoder.failure_reasons():
+        print_message(line)
+    return report
 
 
 def _replay_first(args: list[str]) -> list[str]:

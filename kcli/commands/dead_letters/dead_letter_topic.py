@@ -11,11 +11,12 @@ from kcli.commands.dead_letters.plan import DeadLetter, DeadLetterFilter, Positi
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message
 from kcli.records.plan.dead_letter_headers import HeaderReader
-from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
 from kcli.records.ranges.offset_range import Bounds, OffsetRange, ReadProgress, total
 from kcli.records.ranges.options import confirm_size
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource
+from kcli.records.search import Search
 from kcli_protocol.records.batch import Record
 
 
@@ -24,6 +25,7 @@ class Selection(NamedTuple):
 
     positions    the partitions and offsets to select; empty selects all
     is_filtered  whether an option excludes records of the topic
+    search       the run of `records`, which knows what it could not decode
     """
 
     topic: str
@@ -33,6 +35,7 @@ class Selection(NamedTuple):
     records: RecordFilter
     headers: HeaderReader
     is_filtered: bool
+    search: Search | None = None
 
 
 class DeadLetterTopic:
@@ -40,6 +43,7 @@ class DeadLetterTopic:
 
     unmatched   how many records an iteration read, if it selected none
     unreadable  the batches that an iteration has left out, with the reason
+    undecided   why an iteration has ended early. All later ones end at the same record, so that they agree
     """
 
     def __init__(self, source: RangeSource, selection: Selection, bar: ReadProgressBar, *, yes: bool) -> None:
@@ -52,6 +56,8 @@ class DeadLetterTopic:
             self._ranges = _ranges_of(selection.positions, self._ranges)
         self._topic_id = source.topic_id(selection.topic)
         self.unmatched = 0
+        self.undecided: UndecidedRecord | None = None
+        self._undecided_position: Position | None = None
         self.unreadable: dict[OffsetRange, str] = {}
         for line in source.open_transactions(partitions):
             print_message(line)
@@ -74,9 +80,19 @@ class DeadLetterTopic:
         for part in self._ranges:
             for batch in self._source.read([part]):
                 records = self._records(batch)
+                if search := self._selection.search:
+                    search.sample(batch)
                 for record in records:
                     dead_letter = DeadLetter(part.partition, record, self._selection.headers.cause(record.headers))
-                    if self._is_selected(dead_letter):
+                    if self._undecided_position and dead_letter.position >= self._undecided_position:
+                        return
+                    try:
+                        is_selected = self._is_selected(dead_letter)
+                    except UndecidedRecord as undecided:
+                        self.undecided = undecided
+                        self._undecided_position = dead_letter.position
+                        return
+                    if is_selected:
                         has_chosen = True
                         yield dead_letter
                 count = count + len(records)

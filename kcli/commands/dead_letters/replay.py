@@ -68,7 +68,7 @@ class Replay:
 
     def dry_run(self) -> Report:
         self._load_journal()
-        return render.replay_report(self._preview())
+        return self._report(self._preview())
 
     def run(self) -> Report:
         protection.reject_read_only(protection.current_mark())
@@ -96,7 +96,19 @@ class Replay:
             return render.replay_report(result, exit_code=stopped.exit_code)._replace(advice=advice)
         except Failure as failure:
             return render.replay_report(result, error=suggestions.failure_text(failure))._replace(advice=advice)
-        return render.replay_report(result)
+        return self._report(result, advice)
+
+    def _report(self, result: ReplayResult, how_to_continue: str | None = None) -> Report:
+        """Report a replay that has ended by itself. It has failed if an undecided record has ended it before --max."""
+        if result.unmatched and self._selection.search:
+            for note in self._selection.search.binary_notes():
+                print_message(note)
+        undecided = self._dead_letters.undecided
+        if undecided is None or result.has_more:
+            return render.replay_report(result)
+        if result.sent.total() == self._rules.max_records:
+            return render.replay_report(result)._replace(advice=undecided.message)
+        return render.replay_report(result, error=suggestions.failure_text(undecided))._replace(advice=how_to_continue)
 
     def _preview(self) -> ReplayResult:
         result = ReplayResult(self._selection.topic, dry_run=True)

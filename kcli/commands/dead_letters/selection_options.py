@@ -8,6 +8,7 @@ from kcli.errors import UsageError
 from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges import options as range_options
+from kcli.records.search import Search
 from kcli.records.serialization.decoder import RecordDecoder
 
 
@@ -41,20 +42,15 @@ def select_records(typed: SelectionOptions, decoder: RecordDecoder, *, changes: 
         advice = "replay must come before the topic and all options." if "replay" in topics else None
         raise UsageError("Specify one dead letter topic", advice)
     range_options.note_case_sensitive_filters(typed.key, typed.key_regex, typed.header, ignore_case=typed.ignore_case)
-    records = record_filter(
-        typed.key,
-        typed.key_regex,
-        typed.grep,
-        typed.header,
-        ignore_case=typed.ignore_case,
-        decoder=decoder,
-    )
+    conditions = record_filter(typed.key, typed.key_regex, typed.grep, typed.header, ignore_case=typed.ignore_case)
+    search = Search(conditions, decoder, is_strict=changes)
     return Selection(
         topic=topics[0],
         bounds=range_options.parse_bounds(typed.since, typed.until, changes=changes),
         positions=plan.parse_positions(typed.letter),
         filter=plan.DeadLetterFilter(typed.reason, typed.origin),
-        records=records,
+        records=search.filter,
         headers=HeaderReader(typed.origin_header, typed.reason_header),
         is_filtered=typed.is_filtered,
+        search=search,
     )

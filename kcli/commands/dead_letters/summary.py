@@ -29,9 +29,14 @@ def summarize_queue(connection: Connection, typed: SelectionOptions, *, yes: boo
     ]
     text = render.summary_text(selection.topic, groups, examples, is_filtered=selection.is_filtered)
     has_unknown = any(group.example.cause.origin is None for group in groups)
-    advice = "\n".join([*decoder.problems(), *([render.UNKNOWN_HEADERS] if has_unknown else [])])
+    failures = tuple(dead_letters.unreadable.values())
+    notes = []
+    if not groups and (search := selection.search):
+        failures += search.failure.lines if search.failure else ()
+        notes = search.binary_notes()
+    advice = "\n".join([*decoder.problems(), *notes, *([render.UNKNOWN_HEADERS] if has_unknown else [])])
     data = render.summary_data(selection.topic, groups, examples)
-    return Report(text, data, tuple(dead_letters.unreadable.values()), advice=advice or None)
+    return Report(text, data, failures, advice=advice or None)
 
 
 def _example(record: Record, topic: str, decoder: RecordDecoder) -> render.Example:

@@ -21,6 +21,7 @@ from kcli.records.ranges.matches import FoundRecord, MatchSearch
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.options import parse_bounds
 from kcli.records.ranges.source import RangeSource
+from kcli.records.search import Search
 from kcli.records.serialization.decoder import record_decoder
 from kcli.text import shell_commands
 from kcli_protocol.records.batch import Record
@@ -63,17 +64,18 @@ class RecordSearch:
         # Each decoder counts what it cannot decode: one for the searched records, one for the shown records.
         self._filter_decoder = record_decoder(self._connection)
         self._row_decoder = record_decoder(self._connection)
-        self._filter = record_filter(
+        conditions = record_filter(
             selection.key or None,
             texts=[selection.text],
             headers=[selection.header] if selection.header else [],
             ignore_case=not selection.match_case,
-            decoder=self._filter_decoder,
         )
+        self._notices: list[str] = []
+        self._filter_run = Search(conditions, self._filter_decoder, is_strict=False, warn=self._notices.append)
         rows = RecordRows(selection.topic, self._row_decoder, cluster.cluster_options, whole=single)
         self._make_row = make_row or rows.row
         self._line = shell_commands.line(selection.command(), cluster.cluster_options)
-        self._notices: list[str] = []
+        self._has_matches = False
 
     def events(self, cursor: str = "") -> Generator[Row, None, None]:
         """Yield matching records and progress as events, until a result page is full. Raises Failure.
@@ -97,7 +99,8 @@ class RecordSearch:
                 yield from self._search(source, sum(part.length for part in ranges), ranges)
         of_shown = self._row_decoder.problems()
         of_searched = [line for line in self._filter_decoder.problems() if line not in of_shown]
-        yield {"notices": [*of_shown, *(f"Among the searched records: {line}" for line in of_searched)]}
+        notes = [] if self._has_matches or cursor else self._filter_run.binary_notes()
+        yield {"notices": [*of_shown, *(f"Among the searched records: {line}" for line in of_searched), *notes]}
 
     def _partitions(self, source: RangeSource) -> tuple[list[TopicPartition], list[str]]:
         """Return the partitions to read, and the names of the partitions that are left out for lack of a leader."""
@@ -155,11 +158,9 @@ class RecordSearch:
                     )
 
     def _matching(self, batch: FetchedBatch) -> list[Record]:
-        if self._filter.selects_all:
-            return batch.records()
-        return [
-            record for record in batch.records_at(self._filter.positions) if self._filter.selects(record, batch.topic)
-        ]
+        matching, _ = self._filter_run.filter.search(batch)
+        self._has_matches |= bool(matching)
+        return matching
 
     def _take_notices(self) -> list[str]:
         notices = [*self._notices]

@@ -10,6 +10,7 @@ from kcli.records.ranges.identity import TopicIdentities
 from kcli.records.render.console import SHARE_STATE, DecodedRecord, Formatter, Record, RecordLoop
 from kcli.records.serialization import KEY, VALUE, framing, other_frames
 from kcli.records.serialization.decoder import Decoded, RecordDecoder
+from kcli.system.blocking_calls import StepLoop
 from kcli_protocol.messages.metadata import MetadataResponse
 
 NO_REGISTRY = (
@@ -103,6 +104,9 @@ class DecodingFormatter(Formatter):
             null_count = 0 if all(contents[part]) else contents[part].count(None)
             self._count_plain(topic, partition, part, len(records) - null_count, lambda: records)
         return records
+
+    def wait_with(self, iterate: StepLoop) -> None:
+        self.decoder.wait_with(iterate)
 
     def problems(self) -> list[str]:
         hints = [self._hint] if self._hint and self._has_hints else []

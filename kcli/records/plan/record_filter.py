@@ -1,15 +1,19 @@
 """Which records to print: by key, by header, and by text anywhere in a record.
 
 A batch is searched as a whole first, because most batches have no matching record: then none of its records is decoded.
-Keys and values with a schema are also compared in their decoded form, if their bytes do not match.
+Keys and values with a schema or with JSON escapes are also compared in their decoded form, if their bytes do not match.
 """
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from typing import NamedTuple, Protocol
 
-from kcli.errors import ConfigurationError
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.errors import ConfigurationError, Failure
+from kcli.records.plan.json_escapes import EscapedText, escaped_text, unescaped
 from kcli.text.patterns import compile_pattern
+from kcli_protocol.records.batch import Record as BatchRecord
 
 # A search string that contains `":` is a JSON fragment, and matches with or without whitespace between its tokens.
 _FIELD_NAME_END = re.compile(r'"\s*:')
@@ -32,8 +36,19 @@ class DecodedPart(Protocol):
     def text(self) -> bytes: ...
 
 
+class UndecidedRecord(Failure):
+    """Only the decoded form of a record can tell whether it matches, and the registry does not deliver its schema.
+
+    retry  requests the schema again, and raises UndecidedRecord if that fails; None if waiting does not help
+    """
+
+    def __init__(self, message: str, advice: str, retry: Callable[[], None] | None) -> None:
+        super().__init__(message, advice)
+        self.retry = retry
+
+
 class Decoder(Protocol):
-    """Decodes record keys and values so that a filter can search them; implemented by RecordDecoder."""
+    """Decodes record keys and values so that a filter can search them. It may raise UndecidedRecord."""
 
     def key(
         self, data: bytes | None, headers: Sequence[tuple[str, bytes | None]], topic: str, *, is_shown: bool
@@ -51,18 +66,36 @@ class Text(NamedTuple):
 
     ignores_case  whether the data is lowercased first, which for bytes affects only ASCII
     pattern       a regular expression, for case-insensitive non-ASCII strings and for JSON fragments
+    escaped       None if JSON serializers escape none of its characters
     """
 
     content: bytes
     ignores_case: bool = False
     pattern: re.Pattern[bytes] | None = None
+    escaped: EscapedText | None = None
 
     def occurs_in(self, data: bytes) -> bool:
+        if self._occurs_literally(data):
+            return True
+        escaped = self.escaped
+        if (
+            escaped is None
+            or b"\\" not in data
+            or not escaped.may_occur_in(data.lower() if self.ignores_case else data)
+        ):
+            return False
+        return escaped.is_exact or any(map(self._occurs_literally, unescaped(data)))
+
+    def _occurs_literally(self, data: bytes) -> bool:
         data = data.lower() if self.ignores_case else data
         return self.content in data if self.pattern is None else self.pattern.search(data) is not None
 
     def positions(self, data: bytes) -> Iterator[int]:
+        """Yield the ascending positions at which the string may be."""
         data = data.lower() if self.ignores_case else data
+        if self.escaped is not None and b"\\" in data:
+            yield from self.escaped.positions(data)
+            return
         if self.pattern is not None:
             yield from (match.start() for match in self.pattern.finditer(data))
             return
@@ -79,6 +112,9 @@ class RecordFilter(NamedTuple):
     texts        strings that must each occur in the key, in the value, or in a header's name or value
     headers      (name, value) pairs that the record must have
     decoder      None: only bytes are compared
+    on_batch     is called with each batch that `search` gets
+
+    `key_text_pattern` is `key_pattern` for characters instead of bytes, if it is not ASCII. Either may match.
     """
 
     key: bytes | None = None
@@ -86,12 +122,36 @@ class RecordFilter(NamedTuple):
     texts: tuple[Text, ...] = ()
     headers: tuple[tuple[str, bytes], ...] = ()
     decoder: Decoder | None = None
+    key_text_pattern: re.Pattern[str] | None = None
+    on_batch: Callable[[FetchedBatch], None] | None = None
 
     @property
     def selects_all(self) -> bool:
         return self.key is None and self.key_pattern is None and not self.texts and not self.headers
 
+    def search(
+        self, batch: FetchedBatch, iterate: Callable[[list[BatchRecord]], Iterable[BatchRecord]] = iter
+    ) -> tuple[list[BatchRecord], UndecidedRecord | None]:
+        """Return the matching records of a batch. Its loop goes through `iterate`. Raises Corrupt.
+
+        If a record is undecided, `batch.end` becomes its offset, and the error is returned with the earlier matches.
+        """
+        if self.selects_all:
+            return batch.records(), None
+        if self.on_batch:
+            self.on_batch(batch)
+        matching = list[BatchRecord]()
+        for record in iterate(batch.records_at(self.positions)):
+            try:
+                if self.selects(record, batch.topic):
+                    matching.append(record)
+            except UndecidedRecord as undecided:
+                batch.end = record.offset
+                return matching, undecided
+        return matching, None
+
     def selects(self, record: Record, topic: str = "") -> bool:
+        """Return whether a record matches. Raises UndecidedRecord."""
         if self.headers and any(header not in record.headers for header in self.headers):
             return False
         if (self.key is not None or self.key_pattern is not None) and not self._has_key(record, topic):
@@ -107,18 +167,34 @@ class RecordFilter(NamedTuple):
         return self._is_key(decoded.text) or (isinstance(decoded.value, str) and self._is_key(decoded.value.encode()))
 
     def _is_key(self, key: bytes) -> bool:
-        return self.key in (None, key) and (self.key_pattern is None or self.key_pattern.fullmatch(key) is not None)
+        if self.key not in (None, key):
+            return False
+        if self.key_pattern is None or self.key_pattern.fullmatch(key):
+            return True
+        pattern = self.key_text_pattern
+        return pattern is not None and any(
+            pattern.fullmatch(form.decode(errors="surrogateescape")) for form in (key, *unescaped(key))
+        )
 
     def _has_texts(self, record: Record, topic: str) -> bool:
         fields = [field for field in (record.key, record.value) if field is not None]
         if record.headers:
             fields += header_fields(record)
         missing = [text for text in self.texts if not any(map(text.occurs_in, fields))]
-        if missing and self.decoder:
-            for decode, data in ((self.decoder.value, record.value), (self.decoder.key, record.key)):
-                if missing and (decoded := decode(data, record.headers, topic, is_shown=False)):
+        if not missing or self.decoder is None:
+            return not missing
+        undecided = None
+        for decode, data in ((self.decoder.value, record.value), (self.decoder.key, record.key)):
+            try:
+                if decoded := decode(data, record.headers, topic, is_shown=False):
                     missing = [text for text in missing if not text.occurs_in(decoded.text)]
-        return not missing
+            except UndecidedRecord as error:  # the other part may still have the strings
+                undecided = error
+            if not missing:
+                return True
+        if undecided:
+            raise undecided
+        return False
 
     def positions(self, records: bytes) -> Iterator[int] | None:
         """Return the ascending byte positions of possible matches in a batch.
@@ -133,7 +209,8 @@ class RecordFilter(NamedTuple):
         texts += [Text(value) for _, value in self.headers if value]
         if not texts:
             return None
-        return texts[0].positions(records) if all(text.occurs_in(records) for text in texts[1:]) else iter(())
+        has_others = all(next(text.positions(records), None) is not None for text in texts[1:])
+        return texts[0].positions(records) if has_others else iter(())
 
 
 def header_fields(record: Record) -> list[bytes]:
@@ -153,17 +230,22 @@ def record_filter(
 ) -> RecordFilter:
     """Build a RecordFilter from the user's options. `headers` are NAME=VALUE strings. Raises ConfigurationError."""
     key_pattern = None
+    key_text_pattern = None
     if key_expression is not None:
         try:
             key_pattern = compile_pattern(key_expression.encode(), re.DOTALL)
         except re.error as error:
             raise ConfigurationError(f"--key-regex: '{key_expression}' is not a regular expression: {error}") from error
+        if not key_expression.isascii():
+            with suppress(re.error):  # it is valid only for bytes, as with (?L)
+                key_text_pattern = compile_pattern(key_expression, re.DOTALL)
     return RecordFilter(
         None if key is None else key.encode(),
         key_pattern,
         tuple(_text(text, ignore_case=ignore_case) for text in texts if text),
         tuple(map(_header, headers)),
         decoder,
+        key_text_pattern,
     )
 
 
@@ -171,10 +253,12 @@ def _text(text: str, *, ignore_case: bool) -> Text:
     def literal(piece: str) -> bytes:
         return b"".join(map(_any_case, piece)) if ignore_case else re.escape(piece.encode())
 
-    pieces = _JSON_GAP.split(text) if _FIELD_NAME_END.search(text) else [text]
+    is_fragment = _FIELD_NAME_END.search(text) is not None
+    pieces = _JSON_GAP.split(text) if is_fragment else [text]
     needs_pattern = len(pieces) > 1 or (ignore_case and not text.isascii())
     pattern = re.compile(rb"\s*".join(map(literal, filter(None, pieces)))) if needs_pattern else None
-    return Text(text.encode().lower() if ignore_case else text.encode(), ignore_case, pattern)
+    escaped = escaped_text(pieces, literal, ignore_case=ignore_case, is_fragment=is_fragment)
+    return Text(text.encode().lower() if ignore_case else text.encode(), ignore_case, pattern, escaped)
 
 
 def _any_case(character: str) -> bytes:

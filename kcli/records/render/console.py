@@ -125,6 +125,9 @@ class Formatter:
     def records(self, topic: str, partition: int, append_time: bool, records: Sequence[Record]) -> bytes:
         raise NotImplementedError
 
+    def wait_with(self, iterate: Callable[[Iterable[object]], Iterable[object]]) -> None:
+        """Let the steps of each wait for a schema go through `iterate`, which may do other work between them."""
+
     def problems(self) -> list[str]:
         """Lines for the end of the run, about records that could not be decoded."""
         return []

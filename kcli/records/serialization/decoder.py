@@ -3,6 +3,7 @@
 import functools
 from collections import Counter
 from collections.abc import Callable
+from contextlib import suppress
 from typing import NamedTuple
 
 from kcli.client.connection import Connection
@@ -23,7 +24,8 @@ from kcli.records.serialization import (
     named_formats,
 )
 from kcli.records.serialization.formats import Format
-from kcli.records.serialization.schema_cache import SchemaCache, SchemaFacts
+from kcli.records.serialization.schema_cache import SchemaCache, SchemaFacts, SchemaUnavailable
+from kcli.system.blocking_calls import StepLoop
 
 MAX_REASONS = 5  # distinct failure reasons for keys, and for values; further reasons are counted together
 _OTHER_REASONS = "other reasons"
@@ -65,7 +67,10 @@ class RecordDecoder:
         on_outage: Callable[[Failure], None] | None = None,
     ) -> None:
         self._outages: list[Failure] = []
-        self._schemas = SchemaCache(find_source, notation, on_outage or self._outages.append)
+        self._on_outage = on_outage or self._outages.append
+        # An outage is reported with the first data that stays undecoded, since a filter may wait for its end instead.
+        self._unreported_outages: list[Failure] = []
+        self._schemas = SchemaCache(find_source, notation, self._unreported_outages.append)
         self._formats = {KEY: key_format, VALUE: value_format}
         self._readers = {
             part: named_formats.reader(chosen, part, notation, find_source) for part, chosen in self._formats.items()
@@ -124,6 +129,22 @@ class RecordDecoder:
         """Clear the schema cache, since the registry may have been replaced and its ids may mean other schemas."""
         self._schemas.forget()
 
+    def retry_registry(self) -> None:
+        """Let the next record that needs a schema request it, even if the registry has just failed."""
+        self._schemas.retry()
+
+    def wait_with(self, iterate: StepLoop) -> None:
+        """Wait for the registry in steps that go through `iterate`, in which a member of a group sends heartbeats."""
+        self._schemas.iterate = iterate
+
+    def failure_reasons(self) -> list[str]:
+        """Return why keys and values were not decoded, without counts, for a command that reads records repeatedly."""
+        return [
+            f"Some {part}s were not decoded: {reason.rstrip('.')}."
+            for part, reasons in self._failures.items()
+            for reason in reasons
+        ]
+
     def problems(self) -> list[str]:
         """Return warnings that say how many keys and values could not be fully decoded, and why."""
         lines = [line for failure in self._outages for line in failure.lines]
@@ -139,6 +160,14 @@ class RecordDecoder:
         self._remarks[part, remark] += 1
 
     def _decode(self, part: str, data: bytes, headers: Headers, topic: str, is_shown: bool) -> Decoded | None:
+        try:
+            return self.decode(part, data, headers, topic, is_shown)
+        except SchemaUnavailable as error:
+            self.count_failure(part, error)
+            return None
+
+    def decode(self, part: str, data: bytes, headers: Headers, topic: str, is_shown: bool) -> Decoded | None:
+        """Decode like `key` or `value`, but raise SchemaUnavailable instead of counting it."""
         remark = self._remarkers[part] if is_shown else ignore_remark
         try:
             if (read := self._readers[part]) is not None:
@@ -153,11 +182,21 @@ class RecordDecoder:
             reading, payload = self._schemas.reading(frame, part, topic)
             value = reading.codec.decode(payload, remark)
             return Decoded(value, _dumps()(value), reading.schema)
+        except SchemaUnavailable:
+            raise
         except (Undecodable, RecursionError) as error:
-            reasons = self._failures[part]
-            reason = str(error) if isinstance(error, Undecodable) else "it is nested too deeply"
-            reasons[reason if reason in reasons or len(reasons) < MAX_REASONS else _OTHER_REASONS] += 1
+            self.count_failure(part, error)
             return None
+
+    def count_failure(self, part: str, error: Undecodable | RecursionError) -> None:
+        """Count a key or value that stays undecoded, for `problems`."""
+        if isinstance(error, SchemaUnavailable):
+            with suppress(IndexError):  # there is no outage, or it was reported
+                self._unreported_outages.pop()
+                self._on_outage(error.failure)
+        reasons = self._failures[part]
+        reason = str(error) if isinstance(error, Undecodable) else "it is nested too deeply"
+        reasons[reason if reason in reasons or len(reasons) < MAX_REASONS else _OTHER_REASONS] += 1
 
 
 def record_decoder(

@@ -3,14 +3,26 @@
 import threading
 import time
 from collections.abc import Callable
-from functools import cached_property
+from functools import cached_property, partial
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from kcli.errors import Failure
-from kcli.records.registry import JSON, NOT_FOUND, PROTOBUF, RegistryError, Schema, SchemaSource, subjects
+from kcli.records.registry import (
+    JSON,
+    NOT_FOUND,
+    PROTOBUF,
+    RegistryError,
+    RegistryUnreachable,
+    Schema,
+    SchemaSource,
+    subjects,
+)
 from kcli.records.serialization import Codec, JsonValue, Notation, Undecodable, formats
 from kcli.records.serialization.framing import Frame
+from kcli.system.blocking_calls import StepLoop, call_beside
+from kcli.waits import Wait
 from kcli_schemas import InvalidSchema
+from kcli_security.security_error import ProviderUnavailable
 
 if TYPE_CHECKING:
     from kcli.records.serialization.protobuf_codec import ProtobufSchema
@@ -21,9 +33,27 @@ MAX_SCHEMAS = 10_000
 # are looked up until RETRY_AFTER_S have passed.
 MAX_UNKNOWN_SCHEMAS = 100
 UNAUTHORIZED = 401
+SERVER_ERROR = 500
+_OUTAGE = "the schema registry cannot be used"
 SchemaId = int | str
 SchemaFacts = dict[str, JsonValue]
 Key = TypeVar("Key")
+
+
+class SchemaUnavailable(Undecodable):
+    """The registry has failed or denied access, so the same record may be decodable later."""
+
+    def __init__(self, reason: str, failure: Failure) -> None:
+        super().__init__(reason)
+        self.failure = failure
+
+    @property
+    def is_temporary(self) -> bool:
+        """Whether the registry or its token endpoint is down, rather than rejecting the request."""
+        failure = self.failure
+        if isinstance(failure, RegistryError):
+            return failure.status >= SERVER_ERROR
+        return isinstance(failure, RegistryUnreachable) or isinstance(failure.__cause__, ProviderUnavailable)
 
 
 class Reading(NamedTuple):
@@ -41,6 +71,8 @@ class SchemaCache:
 
     find_source  is called once, when a schema is first needed; it may raise Failure
     on_outage    is called with the failure the first time that the registry is unavailable
+
+    If the attribute `iterate` is set, schemas are fetched in another thread, and the wait goes through it.
     """
 
     def __init__(
@@ -54,13 +86,14 @@ class SchemaCache:
         self._notation = notation
         self._on_outage = on_outage
         self._clock = clock
-        self._lock = threading.Lock()
+        self.iterate: StepLoop | None = None
+        self._lock = threading.RLock()  # `iterate` may lead to `forget`
         # Each registry context has separate schema IDs, and the subject determines the context of a record.
         self._schemas: dict[tuple[str, str, SchemaId], Unframe] = {}
         # Topics that use the same schema share its codec.
         self._compiled: dict[tuple[SchemaId, Schema], Unframe] = {}
-        # For the keys and for the values of each topic: why an id cannot be used.
-        self._unusable: dict[tuple[str, str], dict[SchemaId, str]] = {}
+        # For the keys and for the values of each topic: why an id cannot be used, and the error behind that.
+        self._unusable: dict[tuple[str, str], dict[SchemaId, tuple[str, BaseException | None]]] = {}
         self._outage: Failure | None = None
         self._has_reported_outage = False
         self._retry_at_s = 0.0
@@ -85,6 +118,10 @@ class SchemaCache:
             self._compiled = {}
             self._unusable = {}
 
+    def retry(self) -> None:
+        """End the pause after failed lookups."""
+        self._retry_at_s = self._clock()
+
     def _load(self, topic: str, part: str, schema_id: SchemaId) -> Unframe:
         if self._clock() >= self._retry_at_s:
             self._unusable = {}
@@ -92,18 +129,23 @@ class SchemaCache:
             self._retry_at_s = self._clock() + RETRY_AFTER_S
         unusable = self._unusable.setdefault((topic, part), {})
         if self._outage is not None:
-            raise Undecodable("the schema registry cannot be used")
+            raise SchemaUnavailable(_OUTAGE, self._outage)
         if schema_id not in unusable:
             if len(unusable) >= MAX_UNKNOWN_SCHEMAS:
                 raise Undecodable(f"lookups were suspended after {MAX_UNKNOWN_SCHEMAS} unknown schema IDs")
+            fetch: Callable[[], Unframe] = partial(self._fetch, schema_id, subjects.of_topic(topic, part))
+            if self.iterate:  # its failures are not the registry's, so it is outside of the `try`
+                with Wait("the schema registry"):
+                    fetch = call_beside(fetch, self.iterate).result
             try:
-                unframe = self._fetch(schema_id, subjects.of_topic(topic, part))
-                return _remember(self._schemas, (topic, part, schema_id), unframe)
+                return _remember(self._schemas, (topic, part, schema_id), fetch())
             except InvalidSchema as error:
-                unusable[schema_id] = f"schema {schema_id} cannot be used: {error}"
+                unusable[schema_id] = f"schema {schema_id} cannot be used: {error}", error.__cause__
             except Failure as failure:
-                unusable[schema_id] = self._reason(schema_id, failure)
-        raise Undecodable(unusable[schema_id])
+                unusable[schema_id] = self._reason(schema_id, failure), failure
+        reason, cause = unusable[schema_id]
+        is_unknown = isinstance(cause, RegistryError) and cause.status == NOT_FOUND
+        raise SchemaUnavailable(reason, cause) if isinstance(cause, Failure) and not is_unknown else Undecodable(reason)
 
     def _reason(self, schema_id: SchemaId, failure: Failure) -> str:
         if isinstance(failure, RegistryError) and failure.status != UNAUTHORIZED:
@@ -115,7 +157,7 @@ class SchemaCache:
         if not self._has_reported_outage:
             self._has_reported_outage = True
             self._on_outage(failure)
-        return "the schema registry cannot be used"
+        return _OUTAGE
 
     def _fetch(self, schema_id: SchemaId, subject: str) -> Unframe:
         source = self.source

@@ -1,6 +1,7 @@
 """What a search counts, and what it says about a group that it has moved."""
 
 import re
+from contextlib import suppress
 
 import pytest
 
@@ -64,6 +65,25 @@ def test_matches_in_parts_that_are_not_printed_are_counted(printed, hidden):
     printer = Printer(formatter, record_filter(None, None, ["ann"], ()), remaining=10, skip=False)
     printer.print_batch(batch_of(records * 2))
     assert (printer.count, printer.searched.hidden_matches) == (6, hidden)
+
+
+@pytest.mark.parametrize("steps", range(7))
+def test_an_interrupted_search_counts_a_batch_only_with_its_matches(steps):
+    steps_left = iter(range(steps))
+
+    class InterruptedPrinter(Printer):
+        def iterate(self, items):
+            for item in items:
+                if next(steps_left, None) is None:
+                    raise KeyboardInterrupt
+                yield item
+
+    printer = InterruptedPrinter(Text({}), record_filter(texts=["ann"]), remaining=10, skip=False)
+    with suppress(KeyboardInterrupt):
+        while True:
+            printer.print_batch(batch_of([Record(0, 5, None, b"ann")] * 2))
+    summary = printer.searched.summary(printer.count, Coverage(), is_limited=False)
+    assert summary.startswith(f"Searched {printer.count} records")
 
 
 def test_a_skipped_record_counts_once_and_only_after_its_commit():

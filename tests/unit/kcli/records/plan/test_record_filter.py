@@ -75,3 +75,20 @@ def test_grep_for_a_json_fragment_ignores_whitespace(text: str) -> None:
 def test_whitespace_matters_outside_json_syntax() -> None:
     assert selected_values(record_filter(texts=["a: b"]), "a:b", "a: b") == ["a: b"]
     assert selected_values(record_filter(texts=['"by": "a, b"']), '{"by":"a,b"}') == []
+
+
+@pytest.mark.parametrize(
+    ("pattern", "expected"),
+    [
+        ("(?i)müller", ["Müller", "MÜLLER"]),
+        ("M[uü]ller", ["Müller", "Muller"]),
+        ('"Jörg"', [r'"J\u00f6rg"']),
+        (r"M\xc3\xbcller|Jörg", ["Müller"]),
+        ("(?L)Müller", ["Müller"]),
+        ("M..ller", ["Müller"]),
+    ],
+)
+def test_a_key_pattern_matches_bytes_and_if_it_is_not_ascii_also_characters(pattern: str, expected: list[str]) -> None:
+    keys = ["Müller", "MÜLLER", "Muller", r'"J\u00f6rg"']
+    chosen = record_filter(None, pattern)
+    assert [key for key in keys if chosen.selects(Record(0, 0, key.encode(), None))] == expected

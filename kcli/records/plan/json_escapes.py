@@ -1,0 +1,125 @@
+r"""Finds a string in JSON that has some of its characters as escapes: `Müller` in `"M\u00fcller"`.
+
+Besides what JSON requires, Python's serializer escapes all but ASCII, PHP's also `/`, Go's `&<>`, Gson's also `='`, and
+that of .NET also `+` and the backtick. None escapes other ASCII characters, so a plain word needs nothing from here.
+"""
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from json import JSONDecoder
+
+MAX_DEPTH = 4  # of JSON documents inside JSON strings; each level doubles the backslashes
+_BACKSLASHES = rb"\\{0,%d}+" % 2**MAX_DEPTH
+_ESCAPED_ASCII = "\"\\/&<>='+`"
+_SHORT_ESCAPES = {'"': b'"', "/": b"/", "\\": rb"\\", "\b": b"b", "\f": b"f", "\n": b"n", "\r": b"r", "\t": b"t"}
+_FRAGMENT_TOKEN = r'(?s)\\["\\/bfnrt]|\\u[0-9a-fA-F]{4}|.'
+_REST_OF_STRING = rb'\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])[^"\\]*)*'
+
+
+class EscapedText(NamedTuple):
+    """Finds the places at which a string may be, with or without escapes, without decoding the data.
+
+    words     the parts of the string that are never escaped
+    patterns  one for each way in which the string can begin, since `re` is fast only with a fixed beginning
+    is_exact  whether each such place has the string; otherwise only `unescaped` can tell
+    """
+
+    words: tuple[bytes, ...]
+    patterns: tuple[re.Pattern[bytes], ...]
+    is_exact: bool
+
+    def may_occur_in(self, data: bytes) -> bool:
+        return any(pattern.search(data) for pattern in self.patterns)
+
+    def positions(self, data: bytes) -> list[int]:
+        if not all(word in data for word in self.words):
+            return []
+        return sorted(match.start() for pattern in self.patterns for match in pattern.finditer(data))
+
+
+def escaped_text(
+    pieces: Sequence[str], literal: Callable[[str], bytes], *, ignore_case: bool, is_fragment: bool
+) -> EscapedText | None:
+    """Prepare the search for a string. Returns None if no serializer escapes any of its characters.
+
+    pieces       the parts of the string, between which any whitespace may be
+    literal      returns the regular expression for characters that are not escaped
+    is_fragment  whether the string is JSON itself. Its quotes are then structure, so it is not found inside a string
+    """
+    # For each character: a regular expression for it, and one for what follows the backslash if it is escaped.
+    spellings = list[tuple[bytes, bytes]]()
+    words = [""]
+    for piece in filter(None, pieces):
+        if spellings:
+            spellings.append((rb"\s*", b""))
+            words.append("")
+        for token in re.findall(_FRAGMENT_TOKEN, piece) if is_fragment else piece:
+            escape = b"" if is_fragment and token == '"' else _escape(token, ignore_case=ignore_case)
+            spellings.append((literal(token), escape))
+            if escape:
+                words.append("")
+            else:
+                words[-1] += token
+    if not any(escape for _, escape in spellings):
+        return None
+    (first, first_escape), *others = spellings
+    rest = b"".join(_any_spelling(plain, escape, is_fragment=is_fragment) for plain, escape in others)
+    beginnings = [first, rb"\\(?:%b)" % first_escape] if first_escape else [first]
+    return EscapedText(
+        tuple((word.lower() if ignore_case else word).encode() for word in words if word),
+        tuple(re.compile(beginning + rest) for beginning in beginnings),
+        is_exact=is_fragment,
+    )
+
+
+def unescaped(data: bytes) -> Iterator[bytes]:
+    """Yield the data with its escapes replaced, and again for each level of JSON inside its strings."""
+    for _ in range(MAX_DEPTH):
+        if b"\\" not in data:
+            return
+        has_quotes = rb"\"" in data or rb"\u0022" in data
+        data = re.sub(_REST_OF_STRING, _decode_string, data)
+        yield data
+        if not has_quotes:  # the strings contain no JSON, so their backslashes are text
+            return
+
+
+def _decode_string(match: re.Match[bytes]) -> bytes:
+    text: str = _json_decoder().decode(f'"{match[0].decode(errors="replace")}"')
+    return text.encode(errors="surrogatepass")
+
+
+@cache
+def _json_decoder() -> "JSONDecoder":
+    from json import JSONDecoder  # few runs need it
+
+    return JSONDecoder(strict=False)
+
+
+def _escape(token: str, *, ignore_case: bool) -> bytes:
+    """Return a regular expression for the escapes of a character, after their first backslash; empty if it has none."""
+    if len(token) > 1:  # an escape in a fragment
+        return b"u0022" if token == '\\"' else b""
+    if " " <= token <= "~" and token not in _ESCAPED_ASCII:
+        return b""
+    cases = {token, token.lower(), token.upper()} if ignore_case else {token}
+    escapes = [rb"\\+".join(map(_code_unit, case.encode("utf-16-be").hex(" ", 2).split())) for case in sorted(cases)]
+    return b"|".join([*escapes, _SHORT_ESCAPES[token]] if token in _SHORT_ESCAPES else escapes)
+
+
+def _code_unit(digits: str) -> bytes:
+    return b"u" + "".join(f"[{digit}{digit.upper()}]" if digit.isalpha() else digit for digit in digits).encode()
+
+
+def _any_spelling(plain: bytes, escape: bytes, *, is_fragment: bool) -> bytes:
+    if not escape:
+        return plain
+    if is_fragment:
+        return rb"(?:%b|\\(?:%b))" % (plain, escape)
+    # The first character takes all backslashes of a run. Trying every way to share them would take exponential time.
+    is_backslash = escape.endswith(_SHORT_ESCAPES["\\"])
+    return _BACKSLASHES if is_backslash else rb"%b(?:%b|%b)" % (_BACKSLASHES, plain, escape)

@@ -1,0 +1,164 @@
+"""Commands with a filter, while the schema registry fails and afterwards."""
+
+import json
+import signal
+import socket
+import subprocess
+import sys
+from contextlib import ExitStack, suppress
+from string import ascii_letters
+from urllib.error import HTTPError
+from urllib.request import urlopen
+
+import pytest
+
+from kcli.records.registry import AVRO, Schema
+from kcli.records.registry.client import RegistryClient
+from kcli.testing import Cluster
+from tests.support.running.monitor_page import running_monitor
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.waiting import until
+from tests.support.workloads.clients import consume, create_topic, produce
+
+AVRO_42 = b"\0\0\0\0\1\x54"
+MATCHES = [b"first 42", AVRO_42, b"later 42", b"other 42"]
+LETTERS = iter(ascii_letters)
+ONLY_BYTES = "--command-property schema.registry.url="
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("outages"), schema_registry=True, config=SMALL_INTERNAL_TOPICS) as running:
+        RegistryClient({"schema.registry.url": running.schema_registry_url}).register("n", Schema(AVRO, '"int"'))
+        yield running
+
+
+@pytest.fixture
+def kcli(cluster, calls, tmp_path):
+    def call(line):
+        words = [*line.split(), "--bootstrap-server", cluster.bootstrap]
+        result = calls.kcli(words, b"", tmp_path, environment={"XDG_STATE_HOME": str(tmp_path)})
+        return result.returncode, result.stdout, result.stderr.decode()
+
+    return call
+
+
+@pytest.fixture
+def target(cluster):
+    """A topic whose name, which is searched as a header, has no digits."""
+    return create_topic(cluster.bootstrap, f"target-{next(LETTERS)}")
+
+
+@pytest.fixture
+def source(cluster, target):
+    """A topic with dead-letter records of `target`. Only its third record needs the registry."""
+    topic = create_topic(cluster.bootstrap, partitions=2)
+    for partition, values in enumerate([[b"no", *MATCHES[:3]], MATCHES[3:]]):
+        produce(cluster.bootstrap, topic, values, partition=partition, headers={"__connect.errors.topic": target})
+    return topic
+
+
+def values(cluster, topic):
+    return [record.value for record in consume(cluster.bootstrap, topic)]
+
+
+@pytest.mark.parametrize("command", ["copy {} --to-topic {}", "dead-letters replay {}"])
+def test_a_change_stops_before_the_record_and_resumes_there(cluster, kcli, source, target, command):
+    line = f"{command.format(source, target)} --grep 42"
+    with cluster.fault("SchemaRegistry", error=403):
+        code, _, messages = kcli(line)
+    assert (code, values(cluster, target)) == (1, MATCHES[:1])
+    assert ONLY_BYTES in messages
+    assert (kcli(line)[0], values(cluster, target)) == (0, MATCHES)
+
+
+def test_a_replay_that_reaches_its_limit_before_the_record_succeeds(cluster, kcli, source):
+    with cluster.fault("SchemaRegistry", error=500):
+        assert kcli(f"dead-letters replay {source} --grep 42 --max 1")[0] == 0
+
+
+def test_a_replay_reports_an_unknown_schema_and_continues(cluster, kcli, source, target):
+    produce(cluster.bootstrap, source, [b"\0\0\0\0\x63\x54"])
+    code, _, messages = kcli(f"dead-letters replay {source} --grep 42")
+    assert (code, values(cluster, target)) == (0, MATCHES)
+    assert messages == "Some values were not decoded: the schema registry has no schema 99.\n"
+
+
+def test_a_group_prints_each_match_once_over_two_runs(cluster, kcli, source):
+    line = f"consume {source} --group {source} --from-beginning --until latest --grep 42"
+    with cluster.fault("SchemaRegistry", error=500):
+        first_code, first, _ = kcli(line)
+    second_code, second, _ = kcli(line)
+    assert (first_code, second_code) == (1, 0)
+    assert sorted((first + second).splitlines()) == [b"42", b"first 42", b"later 42", b"other 42"]
+
+
+@pytest.mark.parametrize("command", ["consume --until latest", "dead-letters"])
+def test_a_search_that_only_reads_fails_if_it_finds_nothing(cluster, kcli, source, command):
+    with cluster.fault("SchemaRegistry", error=500):
+        assert [kcli(f"{command} {source} --grep {text}")[0] for text in ("42", "43")] == [0, 1]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "command", ["consume {} -e", "dead-letters {}", "dead-letters replay {}", "copy {} --to-topic {}"]
+)
+def test_an_empty_search_without_a_registry_has_a_note(kcli, source, target, command):
+    code, _, messages = kcli(f"{command.format(source, target)} --grep 43 {ONLY_BYTES}")
+    assert code == 0
+    assert "Some values appear to have a schema ID, and were searched only as bytes." in messages
+
+
+@pytest.mark.long
+def test_a_following_copy_waits_for_the_registry(cluster, source, target, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    line = f"copy {source} --to-topic {target} --grep 42 --follow --bootstrap-server {cluster.bootstrap}"
+    log = tmp_path / "log"
+    with ExitStack() as stack:
+        with cluster.fault("SchemaRegistry", error=500), log.open("wb") as output:
+            copy = stack.enter_context(subprocess.Popen([sys.executable, "-m", "kcli", *line.split()], stderr=output))
+            stack.callback(copy.send_signal, signal.SIGTERM)
+            until(lambda: "Waiting for the schema registry." in log.read_text(), 60, "the wait")
+            assert values(cluster, target) == MATCHES[:1]
+        until(lambda: "The schema registry responds again." in log.read_text(), 60, "its end")
+        until(lambda: values(cluster, target) == MATCHES, 60, "the copies")
+    assert "not decoded" not in log.read_text()
+
+
+def test_a_member_sends_heartbeats_while_the_registry_is_silent(cluster, source):
+    with ExitStack() as stack:
+        registry = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
+        registry.settimeout(60)
+        line = (
+            f"consume {source} --group {source} --from-beginning --bootstrap-server {cluster.bootstrap} "
+            f"-X schema.registry.url=http://127.0.0.1:{registry.getsockname()[1]} -X http.read.timeout.ms=600000 "
+            "-X heartbeat.interval.ms=100"
+        )
+        member = stack.enter_context(subprocess.Popen([sys.executable, "-m", "kcli", *line.split()]))
+        stack.callback(member.kill)
+        stack.enter_context(registry.accept()[0])
+        with cluster.fault("Heartbeat", delay=0.001) as heartbeats:
+            until(lambda: heartbeats.fired >= 3, 60, "heartbeats")
+        member.send_signal(signal.SIGTERM)
+        assert member.wait(60) == 128 + signal.SIGTERM
+
+
+@pytest.mark.long
+def test_the_monitors_api_explains_an_empty_search(cluster, source, tmp_path):
+    produce(cluster.bootstrap, source, [b"\xff"])
+    with running_monitor(tmp_path, "--bootstrap-server", cluster.bootstrap) as url:
+        api = f"{url.partition('#')[0]}api"
+
+        def failures(text):
+            with urlopen(f"{api}/records?name={source}&find={text}") as response:
+                return json.load(response)["failed"]
+
+        def has_polled():
+            with suppress(HTTPError):
+                return failures("42") == []
+
+        until(has_polled, 60, "the first poll")
+        assert failures("43")[0].startswith("Some values are binary")
+        with cluster.fault("SchemaRegistry", error=500):
+            assert failures("42")[0].startswith("The search may miss records")
+            assert failures("43")[0].startswith("The search may miss records")

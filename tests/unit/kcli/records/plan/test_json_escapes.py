@@ -1,0 +1,107 @@
+"""A filter finds a string however a JSON serializer has escaped it."""
+
+import json
+from random import Random
+
+import pytest
+
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.records.plan.record_filter import record_filter
+from kcli_protocol.records.batch import Record, header
+from kcli_protocol.records.build import build
+from tests.support.thorough import seeds
+
+CHARACTERS = "aZn u0üÜЖж€😀\u2028/&<>='+`\n\t\b\x01"
+
+
+def serializer(*, only_ascii=False, as_unicode="", slash="/", digits=str.lower):
+    """Return a function that writes a JSON string."""
+
+    def escape(character):
+        if character in as_unicode or (only_ascii and not character.isascii()):
+            return "".join(f"\\u{digits(unit)}" for unit in character.encode("utf-16-be").hex(" ", 2).split())
+        return slash if character == "/" else json.dumps(character, ensure_ascii=False)[1:-1]
+
+    return lambda text: f'"{"".join(map(escape, text))}"'
+
+
+# All but Python's are imitations.
+SERIALIZERS = {
+    "Python": json.dumps,
+    "Node.js": serializer(),
+    "Go": serializer(as_unicode="&<>\u2028\b"),
+    "Gson": serializer(as_unicode="&<>='\u2028"),
+    "PHP": serializer(only_ascii=True, slash="\\/"),
+    ".NET": serializer(only_ascii=True, as_unicode="&<>'+`\"", digits=str.upper),
+}
+
+
+def matches(documents, *texts, ignore_case=False):
+    """Return the documents that the filter finds in one batch."""
+    data = build([Record(0, 0, None, document.encode()) for document in documents])
+    batch = FetchedBatch("t", 0, header(data), memoryview(data), 0)
+    records, _ = record_filter(texts=texts, ignore_case=ignore_case).search(batch)
+    return [record.value.decode() for record in records]
+
+
+def random_documents(rng, characters):
+    documents = []
+    for _ in range(40):
+        document = "".join(rng.choices(characters, k=6))
+        for write in rng.choices(list(SERIALIZERS.values()), k=rng.randint(1, 3)):
+            document = f'{{"v":{write(document)}}}'
+        documents.append(document)
+    return documents
+
+
+def decoded_forms(document):
+    return [document, *decoded_forms(json.loads(document)["v"])] if document.startswith("{") else [document]
+
+
+def random_searches(seed, characters):
+    """Yield what the filter finds, and what is found by decoding each document and then searching it."""
+    rng = Random(seed)
+    forms = {document: decoded_forms(document) for document in random_documents(rng, characters)}
+    for *_, string in forms.values():
+        text = string[rng.randrange(4) :][: rng.randint(1, 4)]
+        ignore_case = rng.random() < 0.3
+        fold = str.lower if ignore_case else str
+        expected = [document for document in forms if any(fold(text) in fold(form) for form in forms[document])]
+        yield matches(forms, text, ignore_case=ignore_case), expected
+
+
+@pytest.mark.parametrize("seed", seeds(3, thorough=200))
+@pytest.mark.parametrize("characters", [CHARACTERS, CHARACTERS + "\\" * 4], ids=["plain", "backslashes"])
+def test_the_filter_equals_decoding_and_then_searching(seed, characters):
+    for actual, expected in random_searches(seed, characters):
+        assert actual == expected
+
+
+@pytest.mark.parametrize("seed", seeds(3, thorough=200))
+def test_the_filter_misses_no_string_with_quotes(seed):
+    """It may find more: a quote also matches the end of a string, and a string with quotes counts as JSON."""
+    for actual, expected in random_searches(seed, CHARACTERS + '"\\' * 4):
+        assert set(actual) >= set(expected)
+
+
+@pytest.mark.parametrize("write", SERIALIZERS.values(), ids=SERIALIZERS)
+def test_a_fragment_matches_escaped_values_but_not_inside_a_string(write):
+    value = write('R&D "Jörg" a/b CORP\\ann')
+    document = f'{{"v":{value}}}'
+    assert matches([document, write(document)], r'"v": "R&D \"Jörg\" a/b CORP\\ann"') == [document]
+
+
+def test_an_escape_that_is_typed_matches_itself_and_an_escaped_backslash_starts_none():
+    letter, about_the_escape = r'"M\u00fcller"', r'"write \\u00fc"'
+    assert matches([letter, about_the_escape], r"M\u00fc") == [letter]
+    assert matches([letter, about_the_escape], "ü") == [letter]
+
+
+def test_each_of_several_strings_may_be_escaped():
+    both = json.dumps(["Jörg", "Müller"])
+    assert matches([both, json.dumps("Jörg")], "Jörg", "Müller") == [both]
+
+
+def test_invalid_escapes_and_binary_data_do_not_hide_a_match():
+    value = b'\0\xff"\\x \\u12 \\ud83d \xfe M\\u00fcller\\'
+    assert record_filter(texts=["Müller"]).selects(Record(0, 0, None, value))

@@ -1,0 +1,102 @@
+"""What a filter does about records that it cannot decode."""
+
+import pytest
+
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.records.plan.record_filter import record_filter
+from kcli.records.registry import Reference, RegistryError, RegistryUnreachable
+from kcli.records.search import SAMPLED_RECORDS, Search
+from kcli.records.serialization.decoder import RecordDecoder
+from kcli.records.serialization.formats import Format
+from kcli_protocol.records.batch import Record, header
+from kcli_protocol.records.build import build
+from tests.support.sample_data.memory_schemas import MemorySchemas
+
+AVRO_42 = b"\0\0\0\0\1\x54"
+DOWN = RegistryUnreachable("It is down")
+
+
+@pytest.fixture
+def schemas():
+    schemas = MemorySchemas()
+    schemas.add("t-value", '"int"')
+    return schemas
+
+
+def search_for_42(schemas, *, is_strict=True, **options):
+    return Search(record_filter(texts=["42"]), RecordDecoder(lambda: schemas), is_strict=is_strict, **options)
+
+
+def run(search, *values, key=None):
+    """Search a batch. Return the offsets of the matches, the offset at which the search ended, and why."""
+    data = build([Record(0, 0, key, value) for value in values])
+    batch = FetchedBatch("t", 0, header(data), memoryview(data), 0)
+    matching, undecided = search.filter.search(batch)
+    return [record.offset for record in matching], batch.end, undecided
+
+
+@pytest.mark.parametrize(("status", "can_wait"), [(None, True), (500, True), (401, False), (403, False)])
+def test_a_strict_search_ends_before_the_first_record_that_needs_the_registry(schemas, status, can_wait):
+    schemas.failure = RegistryError(status, status, "No") if status else DOWN
+    offsets, end, undecided = run(search_for_42(schemas), b"42", b"7", AVRO_42 + b"42", AVRO_42, b"42")
+    assert (offsets, end, undecided.retry is not None) == ([0, 2], 3, can_wait)
+
+
+def test_a_reference_that_the_registry_denies_ends_a_strict_search():
+    class DeniedReferences(MemorySchemas):
+        def version(self, *version, deleted):
+            raise RegistryError(403, 403, "Access denied")
+
+    schemas = DeniedReferences()
+    schemas.add("t-value", '["Other"]', references=[Reference("Other", "other", 1)])
+    assert run(search_for_42(schemas), AVRO_42)[2].message.endswith("Access denied.")
+
+
+def test_a_match_in_the_decoded_key_needs_no_schema_for_the_value(schemas):
+    search = search_for_42(schemas)
+    run(search, None, key=AVRO_42)
+    schemas.failure = DOWN
+    assert run(search, b"\0\0\0\0\2\0", key=AVRO_42) == ([0], 1, None)
+
+
+def test_unknown_schemas_and_corrupt_values_end_no_search(schemas):
+    assert run(search_for_42(schemas), b"\0\0\0\0\x63\x54", AVRO_42[:-1], AVRO_42) == ([2], 3, None)
+
+
+def test_a_search_that_only_reads_continues_and_warns_once(schemas):
+    schemas.failure = DOWN
+    warnings = []
+    search = search_for_42(schemas, is_strict=False, warn=warnings.append)
+    assert run(search, AVRO_42, AVRO_42, b"42") == ([2], 3, None)
+    assert warnings == ["The search may miss records, because it cannot get their schema: It is down."]
+
+
+@pytest.mark.parametrize(
+    ("conditions", "key", "value", "options"),
+    [
+        ({"texts": ["42"]}, None, AVRO_42, ["schema.registry.url=URL"]),
+        ({"texts": ["42"]}, (7).to_bytes(8), b"\x08\x2a", ["--key-format", "--value-format"]),
+        ({"key": "7"}, (7).to_bytes(8), AVRO_42, ["--key-format"]),
+        ({"key": "7"}, b"8", AVRO_42, []),
+        ({"headers": ["a=b"]}, b"\xff", b"\xff", []),
+        ({"texts": ["42"]}, b"a\tb\n", "€".encode() * 100, []),
+    ],
+)
+def test_binary_data_gets_a_note_if_the_filter_compares_it(conditions, key, value, options):
+    search = Search(record_filter(**conditions), RecordDecoder(lambda: None), is_strict=False)
+    run(search, value, key=key)
+    for option, note in zip(options, search.binary_notes(), strict=True):
+        assert option in note
+
+
+def test_data_that_is_decoded_gets_no_note(schemas):
+    search = Search(record_filter(texts=["x"]), RecordDecoder(lambda: schemas, Format("long")), is_strict=False)
+    run(search, AVRO_42, key=(7).to_bytes(8))
+    assert search.binary_notes() == []
+
+
+def test_a_topic_that_has_changed_to_binary_data_gets_a_note():
+    search = search_for_42(None)
+    for value in (b"text", b"\xff"):
+        run(search, *[value] * SAMPLED_RECORDS)
+    assert len(search.binary_notes()) == 1
