@@ -13,10 +13,12 @@ if TYPE_CHECKING:
     from json import JSONDecoder
 
 MAX_DEPTH = 4  # of JSON documents inside JSON strings; each level doubles the backslashes
-_BACKSLASHES = rb"\\{0,%d}+" % 2**MAX_DEPTH
+_MAX_BACKSLASHES = 2**MAX_DEPTH
 _ESCAPED_ASCII = "\"\\/&<>='+`"
 _SHORT_ESCAPES = {'"': b'"', "/": b"/", "\\": rb"\\", "\b": b"b", "\f": b"f", "\n": b"n", "\r": b"r", "\t": b"t"}
 _FRAGMENT_TOKEN = r'(?s)\\["\\/bfnrt]|\\u[0-9a-fA-F]{4}|.'
+_UNFINISHED_ESCAPE = re.compile(rb"\\(?:u.{0,3})?\Z")
+_ESCAPE_BYTES = 6
 _REST_OF_STRING = rb'\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])[^"\\]*)*'
 
 
@@ -25,15 +27,26 @@ class EscapedText(NamedTuple):
 
     words     the parts of the string that are never escaped
     patterns  one for each way in which the string can begin, since `re` is fast only with a fixed beginning
-    is_exact  whether each such place has the string; otherwise only `unescaped` can tell
     """
 
     words: tuple[bytes, ...]
     patterns: tuple[re.Pattern[bytes], ...]
-    is_exact: bool
+    is_fragment: bool
+    has_backslash: bool
 
-    def may_occur_in(self, data: bytes) -> bool:
-        return any(pattern.search(data) for pattern in self.patterns)
+    def occurs_in(self, data: bytes) -> bool | None:
+        """Return whether the data has the string, or None if only `unescaped` can tell, which is much slower."""
+        is_possible = False
+        for pattern in self.patterns:
+            if match := pattern.search(data):
+                start = match.start()
+                is_ambiguous = self.has_backslash or rb"\\" in match[0]
+                if self.is_fragment or not (
+                    is_ambiguous or _UNFINISHED_ESCAPE.search(data, start - _ESCAPE_BYTES, start)
+                ):
+                    return True
+                is_possible = True
+        return None if is_possible else False
 
     def positions(self, data: bytes) -> list[int]:
         if not all(word in data for word in self.words):
@@ -67,12 +80,15 @@ def escaped_text(
     if not any(escape for _, escape in spellings):
         return None
     (first, first_escape), *others = spellings
-    rest = b"".join(_any_spelling(plain, escape, is_fragment=is_fragment) for plain, escape in others)
+    has_backslash = any("\\" in piece for piece in pieces)
+    spell = _in_fragment if is_fragment else _among_backslashes if has_backslash else _at_any_depth
+    rest = b"".join(spell(plain, escape) if escape else plain for plain, escape in others)
     beginnings = [first, rb"\\(?:%b)" % first_escape] if first_escape else [first]
     return EscapedText(
         tuple((word.lower() if ignore_case else word).encode() for word in words if word),
         tuple(re.compile(beginning + rest) for beginning in beginnings),
-        is_exact=is_fragment,
+        is_fragment=is_fragment,
+        has_backslash=has_backslash,
     )
 
 
@@ -115,11 +131,16 @@ def _code_unit(digits: str) -> bytes:
     return b"u" + "".join(f"[{digit}{digit.upper()}]" if digit.isalpha() else digit for digit in digits).encode()
 
 
-def _any_spelling(plain: bytes, escape: bytes, *, is_fragment: bool) -> bytes:
-    if not escape:
-        return plain
-    if is_fragment:
-        return rb"(?:%b|\\(?:%b))" % (plain, escape)
-    # The first character takes all backslashes of a run. Trying every way to share them would take exponential time.
+def _in_fragment(plain: bytes, escape: bytes) -> bytes:
+    return rb"(?:%b|\\(?:%b))" % (plain, escape)
+
+
+def _at_any_depth(plain: bytes, escape: bytes) -> bytes:
+    return rb"(?:%b|\\{1,%d}+(?:%b))" % (plain, _MAX_BACKSLASHES, escape)
+
+
+def _among_backslashes(plain: bytes, escape: bytes) -> bytes:
+    """Let the first character take a whole run of backslashes. Trying each way to share it takes exponential time."""
+    run = rb"\\{0,%d}+" % _MAX_BACKSLASHES
     is_backslash = escape.endswith(_SHORT_ESCAPES["\\"])
-    return _BACKSLASHES if is_backslash else rb"%b(?:%b|%b)" % (_BACKSLASHES, plain, escape)
+    return run if is_backslash else rb"%b(?:%b|%b)" % (run, plain, escape)

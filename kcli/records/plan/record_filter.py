@@ -77,14 +77,10 @@ class Text(NamedTuple):
     def occurs_in(self, data: bytes) -> bool:
         if self._occurs_literally(data):
             return True
-        escaped = self.escaped
-        if (
-            escaped is None
-            or b"\\" not in data
-            or not escaped.may_occur_in(data.lower() if self.ignores_case else data)
-        ):
+        if self.escaped is None or b"\\" not in data:
             return False
-        return escaped.is_exact or any(map(self._occurs_literally, unescaped(data)))
+        occurs = self.escaped.occurs_in(data.lower() if self.ignores_case else data)
+        return any(map(self._occurs_literally, unescaped(data))) if occurs is None else occurs
 
     def _occurs_literally(self, data: bytes) -> bool:
         data = data.lower() if self.ignores_case else data
