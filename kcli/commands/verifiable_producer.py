@@ -151,6 +151,8 @@ class _ProducerRun:
             elapsed_ms = network.now_ms() - start_ms
             total = render.producer_total(wall_clock_ms(), self._sent, self._acknowledged, self._throughput, elapsed_ms)
             self._write_lines(total)
+            if not (producer.has_pending or network.has_unsent_data):  # otherwise the user has abandoned the records
+                network.wait_until_read()
         return code or (FAILED if self._acknowledged < self._sent else SUCCESS)
 
     def _finish(self, producer: Producer, network: Network, code: int) -> int:

@@ -240,6 +240,7 @@ class World:
         send()
         self.turns.wait(self.change)
         send()
+        network.wait_until_read()
 
     def _read_around_change(self, network: SimNetwork, poll: Callable[[], list[bytes | None]]) -> None:
         def read() -> None:

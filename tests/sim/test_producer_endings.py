@@ -28,6 +28,7 @@ async def test_without_acks_a_response_that_is_due_at_the_exit_discards_no_recor
         for value in VALUES:
             producer.send(TOPIC, None, value)
         producer.flush()
+        network.wait_until_read()
 
     await world.run_client(produce, {})
     await asyncio.sleep(1)
@@ -45,12 +46,29 @@ async def test_without_acks_the_exit_does_not_wait_for_a_silent_broker_that_got_
         network.keep_metadata_of([TOPIC])
         network.poll(0)
         producer.send(TOPIC, None, b"last")
-        assert producer.flush(1000)
-        assert network.in_flight == 1
+        start_ms = network.now_ms()
+        producer.flush()
+        network.wait_until_read()
+        assert network.now_ms() - start_ms < 1000
 
     await world.run_client(produce, {})
     await asyncio.sleep(1)
     assert world.stored() == [b"last"]
+
+
+async def test_without_acks_a_leader_that_stays_silent_is_reported():
+    world = World(Plot("produce without acks", "none", "none", bootstrap=(2,)), Random(1))
+    await world.start()
+
+    def produce(network):
+        producer = world.producer(network, WITHOUT_ACKS).producer
+        producer.send(TOPIC, None, b"last")
+        world.nodes.network.cut("kcli", "node2")
+        producer.flush()
+        network.wait_until_read(2000)
+
+    await world.run_client(produce, {})
+    assert world.notices == ["The broker at node2:9092 has not responded since the last records, so they may be lost."]
 
 
 class RejectingCoordinator(World):
@@ -92,12 +110,13 @@ async def test_a_fatal_error_in_any_request_ends_a_transaction_with_its_cause(ke
         assert raised.value.code == error
 
 
-async def test_a_slow_first_metadata_response_causes_no_second_request():
+async def test_a_slow_first_metadata_response_causes_no_needless_request():
     world = World(Plot("produce", "none", "none"), Random(1))
     await world.start()
 
     def produce(network):
         world.nodes.network.delay_range = (0.6, 0.6)
+        network.poll(0)  # as while the console waits for input
         world.producer(network, WITHOUT_ACKS).producer.partitions(TOPIC)
         assert network.in_flight == 0
 

@@ -113,7 +113,7 @@ class BrokerConnection:
         self._send_buffers = networking.vectored_send(opened)
         self._correlation = 0
         self._pending: deque[PendingRequest] = deque()
-        self._id_before_one_way: int | None = None  # of the last request that was pending before one without a response
+        self.has_one_way_requests = False  # whether it has carried requests that get no response (acks=0)
         self._is_dropped = False
         self._header_formats: dict[tuple[int, int], HeaderFormat] = {}
         self._outgoing: deque[Buffer] = deque()
@@ -190,15 +190,6 @@ class BrokerConnection:
     @property
     def has_unsent_data(self) -> bool:
         return bool(self._outgoing or self._old_outgoing)
-
-    @property
-    def is_safe_to_close(self) -> bool:
-        """Whether the requests that get no response (acks=0) would reach the broker if the socket were closed now.
-
-        A response that meets a closed socket resets the connection, which discards what the broker has not read. The
-        response to a later request does no harm, since a broker reads in order.
-        """
-        return not self.has_unsent_data and all(request[0] != self._id_before_one_way for request in self._pending)
 
     @property
     def has_sendable_data(self) -> bool:
@@ -288,8 +279,8 @@ class BrokerConnection:
         timeout_ms = deadline_ms - self._now_ms()
         if self.muted_until_ms:
             deadline_ms += max(0.0, self.muted_until_ms - self._now_ms())
-        if on_bodies is None and self._pending:
-            self._id_before_one_way = self._pending[-1][0]
+        if on_bodies is None:
+            self.has_one_way_requests = True
         for body in bodies:
             self._correlation = correlation = (self._correlation + 1) & 0x7FFFFFFF
             size = sum(map(len, body), FRONT_BYTES + len(tail))

@@ -38,7 +38,7 @@ class AvailablePartitions:
         network = self._network
         start_ms, notice_sent, other_topics = network.now_ms(), False, None
         network.keep_metadata_of({name, *self._known})
-        metadata_ms = network.metadata_at
+        previous_view = network.topology.topics.get(name)
         while not self._has_partitions(name):
             view = network.topology.topics.get(name)
             error = view.error if view else 0
@@ -57,8 +57,8 @@ class AvailablePartitions:
             if waited_ms > PATIENCE_MS and error and not notice_sent:
                 notice_sent = True
                 network.notice(f"Topic {name} does not exist yet ({error_message(error).rstrip('.')}); waiting for it")
-            if network.metadata_at != metadata_ms:  # otherwise the last request is still under way
-                metadata_ms = network.metadata_at
+            if view is not previous_view or not network.in_flight:  # otherwise the last request is still under way
+                previous_view = view
                 network.refresh_metadata()
             network.poll(min(self._max_block_ms - waited_ms, PATIENCE_MS))
         if other_topics is not None and name not in other_topics:

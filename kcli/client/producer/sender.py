@@ -155,7 +155,7 @@ class Sender:
             if self._flushing and not self._active:
                 # Without acknowledgements no response ends the wait.
                 self._network.flush()
-                if self._network.is_safe_to_close:
+                if not self._network.has_unsent_data:
                     return set()
             self._expire()
             queues = self._index.with_next_timers(now_ms, min(self._configs.linger_ms, self._configs.delivery_ms))
@@ -183,7 +183,7 @@ class Sender:
     def flush(self, timeout_ms: float = math.inf) -> bool:
         """Send all buffered records, and return whether all Produce responses arrived within `timeout_ms`.
 
-        With acks=0 there are none, so this waits until closing the connections would discard no record.
+        With acks=0 there are none, so the last flush must be followed by `Network.wait_until_read`.
         """
         self._flushing = True
         deadline_ms = self._network.now_ms() + timeout_ms
@@ -191,7 +191,7 @@ class Sender:
         # A queue is active but empty if its records could not be encoded. No response would remove it.
         self._active = {queue: None for queue in self._active if not queue.is_empty}
         try:
-            while self._active or not self._network.is_safe_to_close:
+            while self._active or self._network.has_unsent_data:
                 remaining_ms = deadline_ms - self._network.now_ms()
                 if remaining_ms <= 0:
                     return False

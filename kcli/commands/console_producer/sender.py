@@ -203,6 +203,7 @@ class LineSender:
                         producer.flush()
                         self._ledger.on_transaction(is_committed=False if self._ledger.failed else None)
                     transactions.finish()
+                    self._network.wait_until_read()
                 self._ledger.on_transaction(is_committed=True)
         except Failure:
             self._close_editor()
@@ -218,6 +219,7 @@ class LineSender:
         """Send the lines before a failure, as Kafka's tool does, and count the records that remain."""
         try:
             producer.flush()
+            self._network.wait_until_read()
         except Failure:
             self._ledger.on_failed(self._ledger.pending, producer.unconfirmed_count)
             raise
