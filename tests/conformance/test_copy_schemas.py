@@ -126,6 +126,7 @@ def test_copy_with_schemas_decodes_like_the_source(source, target, copy) -> None
     assert json.loads(target.registry.version("Refund").schema.metadata) == {"properties": {"a": "b"}}
 
 
+@pytest.mark.long
 def test_dry_run_reports_a_schema_that_the_target_registry_rejects(source, target, copy) -> None:
     topic = create_topic(source.bootstrap)
     target.registry.register(f"{topic}-value", Schema(AVRO, '"string"'))
@@ -135,6 +136,7 @@ def test_dry_run_reports_a_schema_that_the_target_registry_rejects(source, targe
     assert error.startswith(f"The target registry rejected a schema for subject {topic}-value: ")
 
 
+@pytest.mark.long
 def test_copy_in_one_registry_needs_new_schema_ids_only_for_a_non_default_context(source, copy) -> None:
     plain, in_context = (create_topic(source.bootstrap) for _ in range(2))
     for topic, context in ((plain, ""), (in_context, ":.eu:")):

@@ -4,6 +4,8 @@ import json
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.support.servers.broker import kcli
 from tests.support.servers.cluster import Cluster
 from tests.support.servers.nodes import SLOW_FENCING, Node
@@ -22,6 +24,7 @@ def findings(bootstrap: str, *words: str) -> dict[str, Any]:
     return by_check
 
 
+@pytest.mark.long
 def test_doctor_reports_a_killed_broker_and_its_recovery(tmp_path: Path, broker_kind: type[Node]) -> None:
     with Cluster(tmp_path, properties=SLOW_FENCING, make=broker_kind) as cluster:
         bootstrap = cluster.nodes[0].bootstrap

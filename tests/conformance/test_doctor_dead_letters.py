@@ -6,6 +6,8 @@
 import shlex
 from pathlib import Path
 
+import pytest
+
 from tests.support.running.calls import Calls
 from tests.support.servers.nodes import Node
 from tests.support.waiting import until
@@ -38,6 +40,7 @@ FINDINGS = [
 ]
 
 
+@pytest.mark.long
 def test_doctor_reports_each_cause_of_lost_dead_letters_with_a_command_that_fixes_it(
     tmp_path: Path, broker_kind: type[Node], calls: Calls
 ) -> None:

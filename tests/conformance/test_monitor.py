@@ -41,7 +41,7 @@ from tests.support.waiting import free_port, until
 from tests.support.workloads.clients import create_topic, produce
 
 WAIT_S = 30
-pytestmark = pytest.mark.timeout(300)
+pytestmark = [pytest.mark.long, pytest.mark.timeout(300)]
 
 
 @pytest.fixture(scope="module")
@@ -115,7 +115,6 @@ def admin(cluster: Cluster) -> Iterator[Admin]:
         ("constructor", "", ["This page does not exist."]),
     ],
 )
-@pytest.mark.long
 def test_monitor_view_shows_problems_and_escapes_html_in_names(editor: MonitorPage, view, name, texts) -> None:
     editor.go(view, name=name)
     editor.shows(*texts)
@@ -123,7 +122,6 @@ def test_monitor_view_shows_problems_and_escapes_html_in_names(editor: MonitorPa
     assert editor.page.title().endswith("kcli monitor")
 
 
-@pytest.mark.long
 def test_filter_and_sort_order_survive_back_navigation_and_reload(editor: MonitorPage) -> None:
     editor.go("topics")
     editor.press("Size")
@@ -163,7 +161,6 @@ def test_topic_is_created_after_a_preview_and_the_creation_can_be_undone(editor:
     until(lambda: admin.describe_topics(["payments"]) == (), WAIT_S, "the deletion")
 
 
-@pytest.mark.long
 def test_deleting_a_topic_with_a_dot_in_its_name_deletes_no_other_topic(
     editor: MonitorPage, cluster, admin: Admin
 ) -> None:
@@ -183,7 +180,6 @@ def test_monitor_tolerates_a_client_that_disconnects_mid_request(monitor: str) -
     assert response_text(monitor, "session")
 
 
-@pytest.mark.long
 def test_offsets_are_reset_only_after_the_preview_is_confirmed(editor: MonitorPage, admin: Admin) -> None:
     require(admin.alter_group_offsets({"idle": {TopicPartition("orders", 0): CommittedOffset(0)}})["idle"])
     editor.go("group", name="idle")
@@ -226,7 +222,6 @@ def test_api_resets_offsets_with_post_requests_that_have_no_body(monitor: str, a
     assert admin.list_group_offsets(["scripted"])["scripted"]["orders", 0].offset == 1
 
 
-@pytest.mark.long
 def test_without_the_access_key_a_dialog_only_offers_the_command_to_copy(browser: Browser, monitor: str) -> None:
     with open_tab(browser, f"{monitor.partition('#')[0]}#/topic?name=orders") as page:
         reader = MonitorPage(page)

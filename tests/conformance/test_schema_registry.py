@@ -87,6 +87,7 @@ def test_schema_guid_in_record_headers_round_trips(new_client):
     assert AvroDeserializer(new_client())(data, context) == "hello!"
 
 
+@pytest.mark.long
 def test_json_schema_with_a_reference_round_trips(new_client):
     client = new_client()
     client.register_schema("price", Schema('{"type": "number", "minimum": 0}', "JSON"))
@@ -96,6 +97,7 @@ def test_json_schema_with_a_reference_round_trips(new_client):
     assert JSONDeserializer(None, schema_registry_client=new_client())(data, value_of("json")) == {"price": 1.5}
 
 
+@pytest.mark.long
 def test_protobuf_with_an_import_and_a_nested_message_round_trips(new_client):
     pool = compile_schema(ORDER_PROTO, {"shop/customer.proto": CUSTOMER_PROTO}, "shop/order.proto").pool
     line_class = message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Order.Line"))
@@ -113,6 +115,7 @@ def test_protobuf_with_an_import_and_a_nested_message_round_trips(new_client):
     )
 
 
+@pytest.mark.long
 def test_subject_versions_follow_compatibility_checks_and_deletions(new_client):
     client = new_client()
     first_id = client.register_schema("numbers", avro("int"))
@@ -132,11 +135,13 @@ def test_subject_versions_follow_compatibility_checks_and_deletions(new_client):
     assert "numbers" in set(client.get_subjects(deleted=True)) - set(client.get_subjects())
 
 
+@pytest.mark.long
 def test_normalized_schemas_share_an_id(new_client):
     texts = ('{"type": "string", "title": "Name"}', '{"title": "Name", "type": "string"}')
     assert len({new_client().register_schema("name", Schema(text, "JSON"), True) for text in texts}) == 1
 
 
+@pytest.mark.long
 def test_latest_schema_version_can_be_looked_up_by_metadata(new_client):
     client = new_client()
     for major, schema in (("1", "int"), ("2", "long")):

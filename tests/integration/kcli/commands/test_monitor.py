@@ -15,6 +15,7 @@ def hash_password(stdin):
 
 
 @pytest.mark.parametrize("stdin", ["se same", "se same\r\n", "se same\nse same\n"])
+@pytest.mark.long
 def test_the_password_is_read_from_standard_input(stdin):
     result = hash_password(stdin)
     assert result.returncode == 0

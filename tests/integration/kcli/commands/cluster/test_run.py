@@ -106,6 +106,7 @@ def test_run_fails_if_an_explicitly_chosen_port_is_in_use(start) -> None:
 
 
 @pytest.mark.kafka_python
+@pytest.mark.long
 def test_cluster_run_provides_both_cloned_topics_and_topics_from_a_manifest(start, tmp_path) -> None:
     (tmp_path / "kafka.yaml").write_text("topics: {invoices: {partitions: 1}}")
     with Cluster(tmp_path / "source") as source:

@@ -87,6 +87,7 @@ def test_a_dry_run_changes_nothing(schemas):
     assert schemas("compatibility dry") == ("BACKWARD\n", "", 0)
 
 
+@pytest.mark.long
 def test_schemas_diff_compares_versions_and_files(schemas):
     schemas("register diff v1.avsc")
     assert schemas("diff diff")[1].startswith("diff has no version before 1\n")
@@ -98,6 +99,7 @@ def test_schemas_diff_compares_versions_and_files(schemas):
     assert (data["from"], data["to"], data["equal"]) == (2, 1, False)
 
 
+@pytest.mark.long
 def test_schemas_check_follows_the_subjects_compatibility_level(schemas):
     assert schemas("check check v1.avsc") == ("check has no versions, so v1.avsc would be its first.\n", "", 0)
     schemas("register check v1.avsc")
@@ -115,6 +117,7 @@ def test_schemas_check_follows_the_subjects_compatibility_level(schemas):
     assert data == {"subject": "check", "compatibility": "BACKWARD", "former": "FORWARD"}
 
 
+@pytest.mark.long
 def test_check_warns_of_a_changed_time_unit_and_rejects_an_invalid_default(schemas):
     for unit in ("millis", "micros"):
         field = {"name": "at", "type": {"type": "long", "logicalType": f"timestamp-{unit}"}}
@@ -129,6 +132,7 @@ def test_check_warns_of_a_changed_time_unit_and_rejects_an_invalid_default(schem
     assert ("Invalid default for field note: null is not of the type string" in out, code) == (True, 1)
 
 
+@pytest.mark.long
 def test_references_are_inherited_by_new_versions_and_block_deletion(schemas):
     schemas("register part v1.avsc")
     assert 'Undefined name: "Order"' in schemas("register cart cart.avsc")[1]
@@ -156,6 +160,7 @@ def test_schemas_delete_needs_confirmation_and_can_be_soft_or_permanent(schemas)
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+@pytest.mark.long
 def test_a_file_from_windows_is_the_same_schema(schemas, encoding):
     schemas("register windows v1.avsc")
     Path("order.txt").write_text(json.dumps(FILES["v1.avsc"], indent=2), encoding, newline="\r\n")

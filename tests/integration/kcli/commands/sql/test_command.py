@@ -75,6 +75,7 @@ def test_sql_table_columns_stay_aligned_across_result_batches(sql):
     assert out == "name           n\na long name    1\nb              2\n"
 
 
+@pytest.mark.long
 def test_one_record_is_found_without_reading_others(sql):
     out, err, _ = sql("SELECT * FROM orders.created WHERE partition = 1 AND offset = 2", "--output", "json")
     assert json.loads(out) == {
@@ -89,6 +90,7 @@ def test_one_record_is_found_without_reading_others(sql):
     assert err.endswith(" from 1 partition of orders.created.\n")
 
 
+@pytest.mark.long
 def test_key_bytes_and_header_list_columns_expose_raw_data_on_request(sql):
     query = "SELECT hex(header_list[3].value), len(header_list), octet_length(key_bytes) FROM orders.created LIMIT 1"
     assert sql(query, "--output", "csv")[0].splitlines()[1] == "FF,3,10"
@@ -109,6 +111,7 @@ SCHEMAS = {
 
 
 @pytest.mark.parametrize("ending", SCHEMAS)
+@pytest.mark.long
 def test_numbers_in_records_with_a_schema_are_numbers(sql, node, calls, tmp_path, ending):
     (tmp_path / f"order.{ending}").write_text(SCHEMAS[ending])
     assert kcli(node, "schemas", "register", f"{ending}-value", f"order.{ending}") == 0
@@ -119,6 +122,7 @@ def test_numbers_in_records_with_a_schema_are_numbers(sql, node, calls, tmp_path
     assert out == '{"id":9007199254740993,"total":12.75}\n'
 
 
+@pytest.mark.long
 def test_schemaless_records_are_reported_and_huge_decimals_become_doubles(sql, node, calls, tmp_path):
     (tmp_path / "total.avsc").write_text(SCHEMAS["avsc"])
     assert kcli(node, "schemas", "register", "mixed-value", "total.avsc") == 0
@@ -135,6 +139,7 @@ def test_schemaless_records_are_reported_and_huge_decimals_become_doubles(sql, n
     ]
 
 
+@pytest.mark.long
 def test_schema_id_in_a_header_is_used_and_mixed_map_values_are_json(sql, node, tmp_path, capsys):
     (tmp_path / "counts.avsc").write_text('{"type": "map", "values": ["long", "string"]}')
     assert kcli(node, "schemas", "register", "counts-value", "counts.avsc", "--output", "json") == 0
@@ -145,6 +150,7 @@ def test_schema_id_in_a_header_is_used_and_mixed_map_values_are_json(sql, node, 
     assert sql("SELECT value.a, typeof(value.a) AS type FROM counts", "--output", "csv")[0] == "a,type\n1,JSON\n"
 
 
+@pytest.mark.long
 def test_timestamp_condition_limits_which_records_are_read(sql):
     query = (
         "SELECT count(*) n FROM orders.created WHERE timestamp >= '2026-01-01 10:00' AND timestamp < '2026-01-01 11:00'"
@@ -156,12 +162,14 @@ def test_timestamp_condition_limits_which_records_are_read(sql):
     assert "Reading 2400 records" in sql(query, "--read-to-end")[1]
 
 
+@pytest.mark.long
 def test_out_of_order_timestamps_after_a_time_range_are_still_read(sql):
     out, err, _ = sql("SELECT count(*) n FROM replayed WHERE timestamp < '2026-01-01 01:00'", "--output", "json")
     assert out == '{"n":120}\n'
     assert "Reading stops" not in err
 
 
+@pytest.mark.long
 def test_a_limit_ends_the_reading_unless_the_query_aggregates(sql):
     assert sql("FROM orders.created LIMIT 2", "--max-size", "1kB", "--output", "json")[0].count("\n") == 2
     assert sql("SELECT count(*) n FROM orders.created LIMIT 1", "--output", "json")[0] == '{"n":3000}\n'
@@ -175,12 +183,14 @@ def test_a_range_without_records_has_an_empty_result(sql):
     assert sql("SELECT value.status FROM orders.created WHERE offset > 9999", "--output", "csv")[::2] == ("status\n", 0)
 
 
+@pytest.mark.long
 def test_strings_are_escaped_in_table_and_csv_output(sql):
     assert sql("SELECT value FROM texts")[0] == 'value\n=1+1\n-5\na,"b"\\n\\x1b[2J\n\nNULL\n'
     assert sql("SELECT value FROM texts", "--output", "csv")[0] == 'value\n\'=1+1\n-5\n"a,""b""\n\x1b[2J"\n""\n\n'
 
 
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+@pytest.mark.long
 def test_sql_script_from_stdin_can_write_files_and_create_tables(sql, monkeypatch, encoding):
     script = """-- Größen\r
         COPY (SELECT value.* FROM orders.created) TO 'orders.parquet';\r
@@ -193,6 +203,7 @@ def test_sql_script_from_stdin_can_write_files_and_create_tables(sql, monkeypatc
     assert err.endswith("Copied 3000 rows.\n")
 
 
+@pytest.mark.long
 def test_cluster_metadata_can_be_queried_in_the_kcli_tables(sql, node):
     reset = ("--reset-offsets", "--group", "billing", "--topic", "texts", "--to-offset", "2", "--execute")
     assert kcli(node, "consumer-groups", *reset) == 0
@@ -218,6 +229,7 @@ def test_cluster_metadata_can_be_queried_in_the_kcli_tables(sql, node):
         (["SET enable_external_access = true", "--read-only"], "Only queries are allowed here"),
     ],
 )
+@pytest.mark.long
 def test_mistakes_are_reported_before_anything_is_read(sql, args, message):
     out, err, code = sql(*args)
     assert (out, err[: len(message)], code) == ("", message, 1)
@@ -245,6 +257,7 @@ def test_sql_without_duckdb_explains_how_to_install_its_libraries(sql, monkeypat
     assert err.endswith(" install duckdb pyarrow sqlglot\n")
 
 
+@pytest.mark.long
 def test_a_signal_ends_a_running_query_and_leaves_no_files(node, tmp_path):
     script = "SELECT 'started' AS state; SELECT max(hash(range)) FROM range(1000000000000)"
     command = [sys.executable, "-m", "kcli", "sql", script, "--output", "json", "--bootstrap-server", node.bootstrap]
@@ -259,6 +272,7 @@ def test_a_signal_ends_a_running_query_and_leaves_no_files(node, tmp_path):
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.long
 def test_error_in_the_middle_of_a_result_is_reported_as_a_message(sql):
     _, err, code = sql("SELECT if(range < 200000, '1', 'x')::INTEGER FROM range(300000)", "--output", "json")
     assert (err.splitlines()[0], code) == ("Conversion Error: Could not convert string 'x' to INT32", 1)
@@ -287,6 +301,7 @@ CREATE_TABLE = "CREATE TABLE z AS SELECT value.a AS a, value.d AS d, value AS v 
         f"{CREATE_TABLE} SELECT count(*) FROM z AS l JOIN z AS r ON l.a < r.a",
     ],
 )
+@pytest.mark.long
 def test_json_numbers_are_never_sorted_as_strings(sql, statements):
     _, err, code = sql(statements)
     assert (code, "comes from JSON, so SQL would compare its numbers as strings." in err) == (1, True)
@@ -303,11 +318,13 @@ def test_json_numbers_are_never_sorted_as_strings(sql, statements):
         (f"{CREATE_TABLE} SELECT max(d.x) FROM z", "100.5"),
     ],
 )
+@pytest.mark.long
 def test_json_that_is_cast_or_has_no_numbers_can_be_sorted(sql, statements, result):
     out, _, code = sql(statements, "--output", "csv")
     assert (out.split()[-1], code) == (result, 0)
 
 
+@pytest.mark.long
 def test_sql_imports_neither_numpy_nor_the_aiokafka_clients(node):
     query = "SELECT value.status, count(*) FROM orders.created WHERE offset > 5 GROUP BY 1 ORDER BY 1"
     command = [sys.executable, "-X", "importtime", "-m", "kcli", "sql", query, "--bootstrap-server", node.bootstrap]

@@ -140,6 +140,7 @@ def test_clone_of_a_time_range_has_the_source_records_before_and_after_a_pull(kc
         )
 
 
+@pytest.mark.long
 def test_read_uncommitted_keeps_aborted_records_and_markers(kcli: Kcli, source: Broker) -> None:
     topics = RandomTopics(source.bootstrap, seed=2)
     topics.write(rounds=2)
@@ -179,6 +180,7 @@ def test_pull_into_a_partition_with_locally_produced_records_requires_discard_lo
     assert discarded.logs == {(topic, 0): (6, 15)}
 
 
+@pytest.mark.long
 def test_a_pull_gets_new_partitions_and_reports_deleted_records(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
 ) -> None:
@@ -204,6 +206,7 @@ def test_a_pull_gets_new_partitions_and_reports_deleted_records(
     )
 
 
+@pytest.mark.long
 def test_pull_continues_other_topics_if_one_was_deleted_at_the_source(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
 ) -> None:
@@ -251,6 +254,7 @@ def test_pull_detects_a_source_log_that_was_truncated(kcli: Kcli, cluster: Local
     assert "Not copied: rewritten-0, shorter-0: the source has lost records that the clone has." in result.err
 
 
+@pytest.mark.long
 def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     kcli: Kcli, cluster: LocalCluster, source: Broker, tmp_path: Path
 ) -> None:
@@ -283,6 +287,7 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     assert record_decoder(connection).value(prefix(own_id) + b"\x0e").value == 7
 
 
+@pytest.mark.long
 def test_clone_without_a_registry_resolves_context_and_guid_schemas(
     kcli: Kcli, cluster: LocalCluster, source: Broker, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -311,6 +316,7 @@ def test_clone_without_a_registry_resolves_context_and_guid_schemas(
     assert schemas("delete", "Owned", "--yes").err.endswith(f"up --schema-registry --dir {cluster.path}\n")
 
 
+@pytest.mark.long
 def test_unreachable_registry_fails_a_pull_only_with_the_schemas_option(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str, tmp_path: Path
 ) -> None:
@@ -322,6 +328,7 @@ def test_unreachable_registry_fails_a_pull_only_with_the_schemas_option(
     assert kcli("pull", "--schemas").code == 1
 
 
+@pytest.mark.long
 def test_pull_restarts_the_nodes_that_an_interrupted_pull_left_stopped(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
 ) -> None:
@@ -347,6 +354,7 @@ def test_a_cluster_whose_creation_was_killed_is_removed_only_if_no_node_has_run(
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.long
 def test_node_exits_if_the_command_that_starts_it_is_killed_during_the_launch(source: Broker) -> None:
     """Otherwise the node would hold the cluster's ports, and the next run could neither find nor stop it."""
     result = subprocess.run([*source.start_command(), "--wait-for", "0"], input=b"", capture_output=True, check=False)
