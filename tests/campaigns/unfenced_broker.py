@@ -28,10 +28,11 @@ BROKER_CONFIGS = {
 }
 VALUES = [os.urandom(10_000) for _ in range(300)]
 PLANS = {"executed": [CRASHING], "applied": [CRASHING], "cancelled": [LIVE, THROTTLED]}
+# Kafka 2.8 does not reliably throttle the replicas that a topic has listed since its creation.
 PREPARATION = (
     f"topics create executed applied --replica-assignment {CRASHING}:{LIVE}",
-    f"topics create cancelled --replica-assignment {CRASHING} "
-    f"--config follower.replication.throttled.replicas=0:{THROTTLED}",
+    f"topics create cancelled --replica-assignment {CRASHING}",
+    f"configs alter cancelled --add-config follower.replication.throttled.replicas=0:{THROTTLED}",
     f"configs --alter --broker {THROTTLED} --add-config follower.replication.throttled.rate=1",
 )
 COMMANDS = {
@@ -41,8 +42,8 @@ COMMANDS = {
 }
 # The throttles stand for a large partition. Without unclean elections, a KRaft controller would protect it.
 LAGGING_PREPARATION = (
-    f"topics create moving --replica-assignment {CRASHING} --config unclean.leader.election.enable=true "
-    f"--config follower.replication.throttled.replicas=0:{THROTTLED},0:{CRASHING}",
+    f"topics create moving --replica-assignment {CRASHING} --config unclean.leader.election.enable=true",
+    f"configs alter moving --add-config follower.replication.throttled.replicas=[0:{THROTTLED},0:{CRASHING}]",
     f"configs --alter --broker {THROTTLED} --add-config follower.replication.throttled.rate=1",
     f"configs --alter --broker {CRASHING} --add-config follower.replication.throttled.rate=1",
 )
@@ -119,7 +120,7 @@ def check_lagging_original(version: str, directory: Path) -> None:
         user.run("reassign execute moving.json --yes")
         until(lambda: LIVE in _partition(cluster, "moving").isr, COMMAND_S, "one new replica", SLOW_STEP_S)
         cluster.brokers[CRASHING].stop()
-        until(lambda: CRASHING in _partition(cluster, "moving").offline, COMMAND_S, "the fencing", SLOW_STEP_S)
+        until(lambda: CRASHING not in _live_brokers(cluster), COMMAND_S, "the fencing", SLOW_STEP_S)
         user.fill("moving")
 
         if version == ZOOKEEPER_RELEASE:
@@ -128,12 +129,17 @@ def check_lagging_original(version: str, directory: Path) -> None:
             print_result(f"{version}: a second plan without the only in-sync replica is rejected")
 
         cluster.brokers[CRASHING].start()
-        until(lambda: not _partition(cluster, "moving").offline, COMMAND_S, "the restart", SLOW_STEP_S)
+        until(lambda: CRASHING in _live_brokers(cluster), COMMAND_S, "the restart", SLOW_STEP_S)
         assert _partition(cluster, "moving").isr == (LIVE,), "a throttled replica has caught up"
         for line in ("reassign cancel moving.json", "reassign rollback", "reassign stop"):
             user.expect_rejection(line, b"unclean leader election")
         assert user.values("moving") == 2 * VALUES
     print_result(f"{version}: cancel, rollback and stop keep all records while a restarted broker catches up")
+
+
+def _live_brokers(cluster: ReleaseCluster) -> set[int]:
+    with cluster.admin(cluster.brokers[LIVE]) as admin:
+        return {broker.id for broker in admin.describe_cluster().brokers}
 
 
 def _partition(cluster: ReleaseCluster, topic: str) -> Partition:
