@@ -31,7 +31,7 @@ from kcli.client.consumer.group.group_requests import read_committed_offsets
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
-from kcli.client.pipeline.nonblocking_output import pipe_portion
+from kcli.client.pipeline.nonblocking_output import CHECK_MS, pipe_portion
 from kcli.client.pipeline.stop_signals import Stopped
 from kcli.commands.console_consumer import group_reader, reader
 from kcli.commands.console_consumer.read_range import ReadRange
@@ -129,6 +129,10 @@ class Pipe:
             end = now if self._quick else min(now, self._until)
             self._held = max(0.0, self._held - self._rate * (end - self._at))
             self._at = end
+
+    def resume_soon(self) -> None:
+        """End the reader's pause within the member's next few attempts to write."""
+        self._until = self._loop.time() + self._rng.uniform(0, 3 * CHECK_MS / 1000)
 
     def is_writable(self, wait_ms: float) -> bool:
         self._drain()
@@ -378,7 +382,10 @@ class World:
 
     def _on_notice(self, name: str, life: Life, text: str) -> None:
         life.notices.append(text)
-        self.report.left += "max.poll.interval.ms" in text
+        if "max.poll.interval.ms" in text:
+            self.report.left += 1
+            if self.report.seed % 4 == 0:  # by chance alone, an output would rarely continue while its member leaves
+                self._running[life].resume_soon()
         self._judge.has_lost_members |= self.topics.crashes > 0 and "has removed this member" in text
         self._trace(f"{name}: {text}")
 

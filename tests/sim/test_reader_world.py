@@ -8,7 +8,6 @@ from tests.support.thorough import tries
 pytestmark = pytest.mark.long
 
 
-# With seed 45, the metadata lacks a coordinator that was down: it catches "a-coordinator-that-was-down-stays-unknown".
 @pytest.mark.parametrize("seed", [45, 1, 3, 11, 41][: tries(1, thorough=5)])
 def test_group_consumers_print_every_record_once_despite_signals_and_slow_output(seed: int) -> None:
     report = run(seed)
