@@ -1,6 +1,7 @@
 """Commands with a filter, while the schema registry fails and afterwards."""
 
 import json
+import re
 import signal
 import socket
 import subprocess
@@ -16,6 +17,7 @@ from kcli.records.registry import AVRO, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.testing import Cluster
 from tests.support.running.monitor_page import running_monitor
+from tests.support.servers.broker import RunningKcli
 from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.waiting import until
 from tests.support.workloads.clients import consume, create_topic, produce
@@ -107,6 +109,7 @@ def test_an_empty_search_without_a_registry_has_a_note(kcli, source, target, com
     code, _, messages = kcli(f"{command.format(source, target)} --grep 43 {ONLY_BYTES}")
     assert code == 0
     assert "Some values appear to have a schema ID, and were searched only as bytes." in messages
+    assert ("also add --restart" in messages) == command.startswith("copy")
 
 
 @pytest.mark.long
@@ -141,6 +144,28 @@ def test_a_member_sends_heartbeats_while_the_registry_is_silent(cluster, source)
             until(lambda: heartbeats.fired >= 3, 60, "heartbeats")
         member.send_signal(signal.SIGTERM)
         assert member.wait(60) == 128 + signal.SIGTERM
+
+
+@pytest.mark.long
+def test_the_timeout_ends_the_wait_for_a_registry_that_has_become_silent(cluster, source):
+    line = f"consume {source} --group {source} --from-beginning --grep 43 --timeout-ms 4000 -b {cluster.bootstrap}"
+    with ExitStack() as stack:
+        with cluster.fault("SchemaRegistry", error=500):
+            member = stack.enter_context(RunningKcli(*line.split(), "-X", "http.read.timeout.ms=600000"))
+            until(lambda: b"Waiting for the schema registry." in member.stderr, 60, "the wait")
+            stack.enter_context(cluster.fault("SchemaRegistry", delay=600))
+        assert member.wait(60).returncode == 1
+
+
+def test_an_interrupted_search_counts_the_matches_that_a_full_pipe_has_not_taken(cluster, target):
+    produce(cluster.bootstrap, target, [b"match " * 100] * 1000)
+    line = f"consume {target} --group {target} --from-beginning --grep match -b {cluster.bootstrap}"
+    with subprocess.Popen(
+        [sys.executable, "-m", "kcli", *line.split()], stdout=subprocess.PIPE, stderr=subprocess.PIPE
+    ) as member:
+        member.stdout.readline()
+        member.terminate()
+        assert re.search(rb"Searched (\d+) record.*: \1 records? match", member.stderr.read())
 
 
 @pytest.mark.long

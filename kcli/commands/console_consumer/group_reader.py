@@ -1,7 +1,7 @@
 """The console consumer as a member of a group."""
 
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.group.group_configs import GroupConfig
@@ -120,7 +120,16 @@ class MemberReader(TaskReader):
             self._member.keep_membership()
             return is_needed()
 
-        wait_for_registry(undecided, self._network, keep_waiting)
+        def during_request(steps: Iterable[object]) -> Iterator[object]:
+            for step in steps:
+                keep_waiting()  # a silent registry must not outlast the deadline
+                yield step
+
+        self._task.formatter.wait_with(during_request)
+        try:
+            wait_for_registry(undecided, self._network, keep_waiting)
+        finally:
+            self._task.formatter.wait_with(self.printer.iterate)
 
     def _on_timeout(self, timeout_ms: float) -> None:
         member = self._member

@@ -11,6 +11,7 @@ from kcli.errors import few_lines, few_of
 from kcli.records.ranges.offset_range import Estimate, OffsetRange, describe_size
 from kcli.text.units import count_of, format_duration, format_size
 
+SEARCH_AGAIN = "If you repeat this copy, also add --restart. Otherwise it searches only newer records."
 CANNOT_CONTINUE = "Resuming the interrupted copy requires reading the target. --restart copies everything again."
 NOT_READABLE = (
     "No Read permission on the target: the copy is not verified, and cannot be resumed after an interruption."

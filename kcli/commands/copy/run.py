@@ -318,9 +318,8 @@ class CopyRun:
             errors.append(render.copies_deleted(deleted_copies))
         for problem in request.filter_problems():
             self._warn(problem)
-        if not (last.totals.records or last.round or last.left):
-            for note in request.binary_notes():
-                print_message(note)
+        if not (last.totals.records or last.round or last.left) and (notes := request.binary_notes()):
+            print_message("\n".join([*notes, render.SEARCH_AGAIN]))
         result = CopyResult(
             totals=last.totals,
             earlier_records=state.totals.records,

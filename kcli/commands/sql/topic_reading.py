@@ -99,13 +99,14 @@ class TopicReading:
         may_stop = self._needs.row_limit == 0 or (self._needs.row_limit is not None and self._count_rows() == 0)
         with self._bar, self._open_source() as source:
             ranges = self._choose_ranges(source, admin)
-            size = source.estimate_roughly(ranges)
+            checks_size_now = self._options.max_bytes is not None and not may_stop
+            size = total(source.estimate(ranges).values()) if checks_size_now else source.estimate_roughly(ranges)
             self._announce(ranges, size, may_stop=may_stop)
             chunks = self._read_chunks(source.read(ranges, rate=self._options.rate))
             if may_stop:
-                self._load_until_limit(chunks, partial(self._confirm, ranges, size))
+                self._load_until_limit(chunks, partial(self._confirm_rough_size, ranges, size))
             else:
-                self._confirm(ranges, size)
+                self._confirm(size)
                 self._load_all(chunks)
         for line in dict.fromkeys([*self._publish(), *self._problems()]):
             print_message(line)
@@ -186,12 +187,15 @@ class TopicReading:
         if self._options.announces:
             print_message(f"Reading {amount} from {count_of(len(ranges), 'partition')} of {few_of(self._tables)}.")
 
-    def _confirm(self, ranges: Sequence[OffsetRange], size: Estimate) -> None:
-        max_bytes = self._options.max_bytes
-        if max_bytes is not None and len(ranges) > SAMPLED_RANGES and not size.is_exact:
+    def _confirm_rough_size(self, ranges: Sequence[OffsetRange], size: Estimate) -> None:
+        if self._options.max_bytes is not None and len(ranges) > SAMPLED_RANGES and not size.is_exact:
             # A partition that the rough estimate has left out may have much larger records.
             with self._open_source() as source:
                 size = total(source.estimate(ranges).values())
+        self._confirm(size)
+
+    def _confirm(self, size: Estimate) -> None:
+        max_bytes = self._options.max_bytes
         if max_bytes is not None and size.bytes > max_bytes:
             raise Failure(
                 f"The statement would read {format_size(size.bytes)}, but the limit is {format_size(max_bytes)}.",

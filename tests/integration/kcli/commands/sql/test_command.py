@@ -241,12 +241,12 @@ def test_statement_that_would_read_more_than_max_size_is_rejected(sql):
     assert err.endswith("but the limit is 1.0 kB.\nAdd a condition on timestamp, partition or offset.\n")
 
 
-def test_max_size_counts_the_partitions_that_the_first_estimate_leaves_out(sql, node):
+def test_max_size_counts_the_partitions_that_a_rough_estimate_leaves_out(sql, node):
     count = SAMPLED_RANGES + 1
     records = ({"partition": index, "value": "x" * (100_000 if index == 1 else 1)} for index in range(count))
     write(node, "wide", records, partitions=count)
     _, err, code = sql("SELECT count(*) FROM wide", "--max-size", "50kB")
-    assert err.startswith(f"Reading about {count} records, 7.0 kB")
+    assert err.startswith(f"Reading {count} records, 107")
     assert (code, "would read 107" in err) == (1, True)
 
 
