@@ -387,6 +387,8 @@ class World:
             if self.report.seed % 4 == 0:  # by chance alone, an output would rarely continue while its member leaves
                 self._running[life].resume_soon()
         self._judge.has_lost_members |= self.topics.crashes > 0 and "has removed this member" in text
+        if "The last offsets were not committed" in text:  # the same, for a member that is leaving
+            self._judge.has_lost_members |= any("Lost the connection" in notice for notice in life.notices)
         self._trace(f"{name}: {text}")
 
 
