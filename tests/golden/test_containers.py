@@ -14,6 +14,7 @@ import pytest
 from kcli.commands.docker_wrapper import plan
 from tests.support.apache_kafka import kafka
 from tests.support.golden_files import datadriven
+from tests.support.machines.systems import need_program
 
 TEXT = Path(__file__).parent / "containers" / "environments.txt"
 MOUNTED = "/mnt/shared/config/server.properties"
@@ -62,7 +63,9 @@ def test_container_variables_yield_the_same_configs_as_in_kafkas_image(
         files = {path: text.replace("\\n", "\n") for path, text in files.items()}
         # A shell runs what `configure` prints, and then prints its environment.
         script = "\n".join([*plan.shell_commands(env, files.get), "printf '\\0'", "env -0"])
-        result = subprocess.run(["bash", "-c", script], env=SHELL | env, capture_output=True, text=True, check=False)
+        result = subprocess.run(
+            [need_program("bash"), "-c", script], env=SHELL | env, capture_output=True, text=True, check=False
+        )
         messages, *variables = result.stdout.split("\0")
         if result.returncode:
             return f"{messages}exit {result.returncode}"

@@ -13,7 +13,7 @@ import pytest
 
 from kcli.cluster import processes
 from kcli.cluster.processes import Process
-from tests.support.machines.systems import linux_only
+from tests.support.machines.systems import linux_only, need_program
 from tests.support.waiting import free_port, until
 
 ROOT = Path(__file__).parents[4]
@@ -165,6 +165,7 @@ def test_terminating_signal_returns_the_signal_that_ended_a_process(fakes: Fakes
 @linux_only("it reads /proc")
 def test_process_info_from_ps_and_from_proc_agree(fakes: Fakes) -> None:
     """Systems without /proc use ps."""
+    need_program("ps")
     process = fakes.start()
     until(lambda: processes._info_from_proc(process.pid).state == "S", SECONDS, "the fake server to be idle")
     by_proc, by_ps = processes._info_from_proc(process.pid), processes._info_from_ps(process.pid)

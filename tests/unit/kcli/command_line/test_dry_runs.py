@@ -1,6 +1,7 @@
 """Dry runs change nothing, and on a terminal they all end with the same sentence."""
 
 import os
+import pwd
 
 import pytest
 
@@ -53,6 +54,10 @@ def test_a_dry_run_formats_no_directory(tmp_path):
 )
 @linux_only("this machine plays the host")
 def test_dry_run_of_the_hosts_command_changes_no_files_on_the_remote_host(action, changes, tmp_path, monkeypatch):
+    try:
+        pwd.getpwuid(os.getuid())
+    except KeyError:
+        pytest.skip("this user has no name, unlike any user of SSH")
     # This ssh runs its last argument, the agent, on this machine.
     (tmp_path / "ssh").write_text('#!/bin/sh\nfor command; do :; done\nexec sh -c "$command"\n')
     (tmp_path / "ssh").chmod(0o755)

@@ -565,8 +565,8 @@ def test_a_timeout_fails_a_range_that_has_unread_records(kcli: Kcli, options: st
     [
         ("consume t -f %x", "For hex, use %s with --value-format hex."),
         ("consume t -o e@1000", "To stop at a time: --until TIME"),
-        ("consume -G g -o beginning t", "To start a new group at the first record: --from-beginning."),
-        ("-G g t", "To consume as a group: kcli consume TOPIC --group GROUP"),
+        ("consume -G g -o beginning t", "To start a new group at the first record, use --from-beginning."),
+        ("-G g t", "Begin with 'consume', and write --group instead of -G."),
         ("-Q -t t:0:-1", "To look up offsets: kcli get-offsets TOPIC --time TIME"),
     ],
 )

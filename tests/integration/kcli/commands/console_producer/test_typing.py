@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.fake_brokers.log_broker import STALL
-from tests.support.machines.systems import linux_only
+from tests.support.machines.systems import linux_only, need_program
 from tests.support.running.consoles import SECONDS, Kcli
 from tests.support.running.terminal import IN_TERMINAL_SESSION, Terminal
 from tests.support.waiting import until
@@ -74,6 +74,7 @@ def test_lines_can_be_edited_before_they_are_sent(
 
 def test_a_long_line_is_complete_after_ctrl_z_and_fg(kcli, terminal, arrives):
     """The shell resets the terminal to line mode, which would truncate the line."""
+    need_program("bash")
     produce = f"{shlex.quote(sys.executable)} -m kcli produce t --timeout 0 -b {kcli.cluster.bootstrap}"
     script = produce + "; stty icanon; echo RESUMING; fg" * 3
     ends = {"stdin": terminal.theirs, "stdout": terminal.theirs, "stderr": terminal.theirs}
@@ -110,6 +111,7 @@ def test_a_long_line_is_complete_after_another_process_has_stopped_the_producer(
 
 @pytest.mark.parametrize("signals", ["kill %1", "kill -HUP %1; kill %1"], ids=["kill", "hang-up"])
 def test_a_suspended_producer_sends_its_records_and_ends_on_a_signal(kcli, terminal, signals):
+    need_program("bash")
     produce = f"{shlex.quote(sys.executable)} -m kcli produce new --timeout 600000 -b {kcli.cluster.bootstrap}"
     script = f"{produce}; {signals}; kill -CONT %1; while kill -0 %1; do sleep 0.05; done; exit 0"
     ends = {"stdin": terminal.theirs, "stdout": terminal.theirs, "stderr": terminal.theirs}
