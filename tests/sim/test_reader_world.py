@@ -17,3 +17,7 @@ def test_group_consumers_print_every_record_once_despite_signals_and_slow_output
 
 def test_slow_group_consumers_lose_no_record_while_brokers_crash() -> None:
     assert run(7).crashes
+
+
+def test_a_member_that_times_out_in_a_rebalance_lists_the_backlog_that_it_leaves() -> None:
+    assert run(698).lives

@@ -140,6 +140,8 @@ class MemberReader(TaskReader):
         unread = self._unread()
         if unread and member.is_stable and not member.assignment:
             raise self._left_to_others(unread)
+        if self._backlog and not unread and (others := member.selected_partitions() - member.assignment):
+            self._network.notice(self._left_to_others(others).message)  # a cooperative rebalance has not ended yet
         self._end_after_timeout(unread, knows_partitions=bool(member.selected_partitions()))
 
     def _poll(self, deadline_ms: float) -> bool:
