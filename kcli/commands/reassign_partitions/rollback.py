@@ -65,7 +65,8 @@ def plan_rollback(cluster_id: str | None, entry_id: str | None) -> tuple[Reassig
         previous_cordons = NO_CORDONS
     if undone.plan and (undone.topic_ids is None or ZERO_ID in undone.topic_ids.values()):
         warn_of_unchecked_topics(sorted({target.topic for target in undone.plan}), undone.id)
-    return entries.rollback_plan(undone), Task(("rollback",), undone, title, previous_cordons=previous_cordons)
+    resume = ("rollback",) if entry_id is None else ("rollback", entry_id)
+    return entries.rollback_plan(undone), Task(resume, undone, title, previous_cordons=previous_cordons)
 
 
 def _check_unthrottle(given: GivenOptions) -> None:

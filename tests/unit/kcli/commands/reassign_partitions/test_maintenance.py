@@ -514,3 +514,11 @@ def test_the_json_of_status_follows_its_schema_and_covers_the_whole_run(script, 
     jsonschema.validate(status, json.loads((ROOT / "schemas/output/reassign-partitions.schema.json").read_text()))
     assert (status["moving"], status["progress"]["partitions"], status["progress"]["bytesLeft"]) == (1, 4, 3750)
     assert {broker["broker"]: broker["states"] for broker in status["brokers"]} == {2: ["refilling"], 3: ["draining"]}
+
+
+def test_the_advice_to_resume_a_rollback_keeps_its_id_and_force(script, tmp_path):
+    script("kcli reassign drain 3 --yes --interval 1")
+    entry_id = run(["reassign", "history"], script.world, tmp_path)[0].split()[0]
+    script("steps never\nat 7 signal SIGTERM")
+    _, output, _ = run(["reassign", "rollback", entry_id, "--force", "--yes", "--interval=1"], script.world, tmp_path)
+    assert f"Resume with: kcli reassign rollback {entry_id} --force\n" in output
