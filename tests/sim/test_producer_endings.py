@@ -68,7 +68,10 @@ async def test_without_acks_a_leader_that_stays_silent_is_reported():
         network.wait_until_read(2000)
 
     await world.run_client(produce, {})
-    assert world.notices == ["The broker at node2:9092 has not responded since the last records, so they may be lost."]
+    assert world.notices == [
+        "The broker at node2:9092 has not responded since the last records, so they may be lost.\n"
+        "If a quota throttles this producer, increase request.timeout.ms to wait longer."
+    ]
 
 
 class RejectingCoordinator(World):
