@@ -135,15 +135,22 @@ def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition])
 
 
 def record_cancellation(
-    cluster_id: str | None, partitions: Collection[TopicPartition], cancelled: Collection[TopicPartition] | None = None
+    cluster_id: str | None,
+    partitions: Collection[TopicPartition],
+    cancelled: Collection[TopicPartition] | None = None,
+    *,
+    by_entry: str | None = None,
 ) -> None:
-    """Record that `--cancel` has stopped each `--execute` of a cancelled move, if it has no other partitions.
+    """Record that a command has stopped each `--execute` of a cancelled move, if it has no other partitions.
 
     partitions  those of the cancelled plan
     cancelled   those that were still moving; by default, all. A move belongs to the newest entry with its partition
+    by_entry    the id of the entry whose run has cancelled them, as a rollback does
     """
     without_entry = {*(partitions if cancelled is None else cancelled)}
     for entry in recent_entries(cluster_id):
+        if entry.id == by_entry:
+            continue
         planned = {target.topic_partition for target in entry.plan}
         is_started = entry.action == "execute" and entry.outcome is None
         if is_started and planned & without_entry and planned.issubset(partitions):

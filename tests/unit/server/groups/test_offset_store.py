@@ -25,8 +25,8 @@ def test_the_last_stable_commit_counts_and_every_open_one_is_pending(seed: int) 
     def end_transaction(producer: int, commits: bool) -> None:
         store.on_transaction_end(producer, commits)
         for key, offsets in model.items():
-            kept = {offset: owner for offset, owner in offsets.items() if commits or owner != producer}
-            model[key] = {offset: NO_PRODUCER if owner == producer else owner for offset, owner in kept.items()}
+            remaining = {offset: owner for offset, owner in offsets.items() if commits or owner != producer}
+            model[key] = {offset: NO_PRODUCER if owner == producer else owner for offset, owner in remaining.items()}
 
     for step, event in enumerate(rng.choices(["commit", "end", "delete"], [12, 5, 1], k=200)):
         key = rng.choice(KEYS)

@@ -522,3 +522,10 @@ def test_the_advice_to_resume_a_rollback_keeps_its_id_and_force(script, tmp_path
     script("steps never\nat 7 signal SIGTERM")
     _, output, _ = run(["reassign", "rollback", entry_id, "--force", "--yes", "--interval=1"], script.world, tmp_path)
     assert f"Resume with: kcli reassign rollback {entry_id} --force\n" in output
+
+
+def test_the_history_shows_a_plan_that_a_rollback_has_cancelled(script):
+    script("steps never\nkcli reassign set-rf orders 3 --plan-file plan.json\nkcli reassign execute plan.json")
+    assert "execute, started" in script("kcli reassign history")
+    assert "exit" not in script("kcli reassign rollback --yes --interval 1")
+    assert "execute, cancelled" in script("kcli reassign history")
