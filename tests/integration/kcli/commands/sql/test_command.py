@@ -10,6 +10,7 @@ import pytest
 from confluent_kafka import Producer
 
 from kcli import cli
+from kcli.commands.sql.topic_reading import FIRST_CHUNK_RECORDS
 from kcli.records.ranges.source import SAMPLED_RANGES
 from kcli.records.serialization import framing
 from tests.support.servers.broker import Broker
@@ -248,6 +249,14 @@ def test_max_size_counts_the_partitions_that_a_rough_estimate_leaves_out(sql, no
     _, err, code = sql("SELECT count(*) FROM wide", "--max-size", "50kB")
     assert err.startswith(f"Reading {count} records, 107")
     assert (code, "would read 107" in err) == (1, True)
+
+
+def test_max_size_counts_all_partitions_if_the_first_records_do_not_fill_a_limit(sql, node):
+    count = SAMPLED_RANGES + 1
+    partitions = [*range(count)] * (FIRST_CHUNK_RECORDS // count + 1)
+    write(node, "wide-limit", ({"partition": p, "value": "x" * (10_000 if p == 1 else 1)} for p in partitions), count)
+    _, err, code = sql("FROM \"wide-limit\" WHERE value = 'y' LIMIT 1", "--max-size", "50kB")
+    assert (code, "but the limit is 50.0 kB" in err) == (1, True)
 
 
 def test_sql_without_duckdb_explains_how_to_install_its_libraries(sql, monkeypatch):
