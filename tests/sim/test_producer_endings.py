@@ -74,6 +74,25 @@ async def test_without_acks_a_leader_that_stays_silent_is_reported():
     ]
 
 
+async def test_without_acks_a_leader_that_rejects_a_record_is_not_taken_for_a_throttling_one():
+    world = World(Plot("produce without acks", "none", "none", bootstrap=(2,)), Random(1))
+    await world.start()
+
+    def produce(network):
+        config = ProducerConfig.of({"acks": "0", "max.request.size": "3000000"})
+        producer = world.producer(network, config).producer
+        producer.send(TOPIC, None, bytes(2_000_000))
+        producer.flush()
+        network.wait_until_read()
+
+    await world.run_client(produce, {})
+    assert (world.stored(), world.notices[-1]) == (
+        [],
+        "The connection to the broker at node2:9092 has closed, so the last records may be lost.\n"
+        "With acks=0, a broker closes it when it rejects a record. To see such errors, use acks=1.",
+    )
+
+
 class RejectingCoordinator(World):
     """Has the transaction protocol of Kafka 3, and responds to one kind of request with an error."""
 
