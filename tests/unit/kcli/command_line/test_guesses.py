@@ -113,7 +113,10 @@ def test_accepting_unofficial_spellings_does_not_alter_valid_command_lines(line,
 @pytest.mark.parametrize(
     ("guess", "advice"),
     [
-        ("topics purge orders", "Begin with 'delete-records' instead, and give a position after --before."),
+        (
+            "topics purge orders",
+            "Write 'delete-records' instead of 'topics purge', and give a position after --before.",
+        ),
         ("find 4711", "To search: kcli consume TOPIC --grep TEXT --until latest"),
         ("consume orders --latest", "For the latest records: --newest N"),
         (

@@ -144,7 +144,10 @@ def test_the_advice_names_the_words_that_make_the_line_valid(line, wrong, right)
     [
         ("reassign execute -f move.json --throttle 10MB", "Omit this option, and write the plan after the action."),
         ("reassign abort -f move.json", "Omit this option, and write the plan after the action."),
-        ("topics trim orders -p 0", "Begin with 'delete-records' instead, and give a position after --before."),
+        (
+            "topics trim orders -p 0",
+            "Write 'delete-records' instead of 'topics trim', and give a position after --before.",
+        ),
         ("reassign abort staging", "Write 'cancel' instead."),
         ("purge a --before -2h --partition 1", "Write 'delete-records' instead, with a position after --before."),
         (
