@@ -85,6 +85,8 @@ class User:
 def check_unfenced_broker(version: str, directory: Path) -> None:
     """Each command has a topic of its own. They run together, after one crash."""
     with ReleaseCluster(version, directory, properties=BROKER_CONFIGS) as cluster:
+        if version == ZOOKEEPER_RELEASE:
+            _move_controller_away(cluster)
         user = User(cluster, directory)
         for line in PREPARATION:
             user.run(line)
@@ -135,6 +137,14 @@ def check_lagging_original(version: str, directory: Path) -> None:
             user.expect_rejection(line, b"unclean leader election")
         assert user.values("moving") == 2 * VALUES
     print_result(f"{version}: cancel, rollback and stop keep all records while a restarted broker catches up")
+
+
+def _move_controller_away(cluster: ReleaseCluster) -> None:
+    """The crashing broker must not be the controller: kcli waits for a successor for less than these long sessions."""
+    cluster.brokers[CRASHING].stop()
+    until(lambda: CRASHING not in _live_brokers(cluster), COMMAND_S, "another controller", SLOW_STEP_S)
+    cluster.brokers[CRASHING].start()
+    cluster.wait_until_in_sync()
 
 
 def _live_brokers(cluster: ReleaseCluster) -> set[int]:
