@@ -37,6 +37,7 @@ from kcli.waits import Wait
 from kcli_protocol.messages.metadata import MetadataResponse
 
 ACKNOWLEDGEMENTS = "the brokers to acknowledge the records"
+READING = "the brokers to read the last records"
 MAX_REPORTED = 10  # failures that are reported individually
 MAX_PARSED = 2048  # the most lines parsed individually before a send, since the connections are not served meanwhile
 EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
@@ -120,7 +121,7 @@ class LineSender:
 
                 def stop() -> None:
                     self._is_stopping = True
-                    self._explain_timer = threading.Timer(EXPLAIN_AFTER_S, self._explain_waiting)
+                    self._explain_timer = threading.Timer(EXPLAIN_AFTER_S, self._explain_waiting, [configs])
                     self._explain_timer.daemon = True
                     self._explain_timer.start()
                     network.wake()
@@ -198,7 +199,7 @@ class LineSender:
                 print_message(end.notice)
                 self._ledger.on_left_out(self._ledger.pending)
             else:
-                with Wait(ACKNOWLEDGEMENTS):
+                with Wait(ACKNOWLEDGEMENTS if configs.acks else READING):
                     if configs.transactional_id is not None:
                         producer.flush()
                         self._ledger.on_transaction(is_committed=False if self._ledger.failed else None)
@@ -294,11 +295,13 @@ class LineSender:
         else:
             print_message(text)
 
-    def _explain_waiting(self) -> None:
-        """Print how many records are still pending after a signal. Called in a timer thread."""
+    def _explain_waiting(self, configs: ProducerConfig) -> None:
+        """Print why a signal has not ended the run yet. Called in a timer thread."""
         if count := self._ledger.pending:
             records = "1 record is" if count == 1 else f"{count} records are"
             print_message(f"{records} still pending: waiting for a broker. Press Ctrl-C to give up.")
+        elif configs.acks == 0:
+            print_message(f"Waiting for {READING}. Press Ctrl-C to give up, which may lose them.")
 
     def _send(self, producer: Producer, lines: list[bytes]) -> None:
         self._ledger.on_read(len(self._task.key_partitions or lines))

@@ -18,7 +18,7 @@ import pytest
 from kcli.commands.console_producer.request import TuningOptions, producer_configs
 from kcli.commands.console_producer.sender import MAX_REPORTED
 from kcli_protocol.errors import ErrorCode
-from tests.support.fake_brokers.log_broker import DROP, LOSE, MESSAGE_TOO_LARGE
+from tests.support.fake_brokers.log_broker import DROP, LOSE, MESSAGE_TOO_LARGE, STALL
 from tests.support.running.consoles import SCHEMAS, SECONDS, Kcli, fill
 from tests.support.waiting import until
 
@@ -272,6 +272,18 @@ def test_unsent_records_are_counted_at_the_end(kcli: Kcli, number: int) -> None:
         process.send_signal(signal.SIGINT)
         assert process.wait(SECONDS) == 1
         assert b"records were not confirmed, and may or may not be stored.\n" in process.stderr.read()
+
+
+def test_without_acks_a_signal_explains_the_wait_for_a_silent_leader(kcli: Kcli) -> None:
+    kcli.cluster.troubles = [STALL]
+    with kcli.running("console-producer --topic t --timeout 0 --request-required-acks 0") as process:
+        process.stdin.write(b"a\n")
+        process.stdin.flush()
+        until(lambda: kcli.cluster.produce_requests > 0, SECONDS, "the line to be sent")
+        process.send_signal(signal.SIGINT)
+        assert process.stderr.readline().startswith(b"Waiting for the brokers to read the last records. Press Ctrl-C")
+        process.send_signal(signal.SIGINT)
+        assert process.wait(SECONDS) == 130
 
 
 def test_a_terminal_gets_a_prompt_for_each_line(kcli: Kcli, monkeypatch: pytest.MonkeyPatch) -> None:
