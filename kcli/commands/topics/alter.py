@@ -56,8 +56,14 @@ def _warn_of_extra_replicas(admin: Admin, topics: Sequence[Topic]) -> None:
     # A reassignment ends once all replicas are in sync, so healthy topics need no request to the controller.
     if all(len(partition.isr) == len(partition.replicas) for topic in topics for partition in topic.partitions):
         return
+    from kcli.reassignments.layout import query_release  # slow to import, and rarely needed
+    from kcli.reassignments.model import Release
+
     moves, _ = query_reassignments(admin)
-    for name, (inflated_factor, factor) in plan.inflated_factors(topics, moves).items():
+    factors = plan.inflated_factors(topics, moves)
+    if factors and query_release(admin) is Release.ZOOKEEPER:  # its controller rejects the new partitions
+        return
+    for name, (inflated_factor, factor) in factors.items():
         command = suggestions.suggest_command("reassign", "set-rf", "--topic", name, str(factor))
         print_message(
             f"Warning: {name} is being reassigned, so new partitions get {inflated_factor} replicas, not {factor}."

@@ -15,6 +15,7 @@ size orders 0 1 5000                        the bytes of a replica, on a broker
 refuse CODE METHOD                          the broker responds to METHOD with this error, once
 voter 2 1700000000000                       a controller, and when it was up to date; the first broker leads them
 old                                         brokers that know neither topic ids nor ELRs
+zookeeper                                   brokers that have no features, as with ZooKeeper
 log, group, member, commit                  see tests/support/fake_admin/world_groups.py
 share, reader, begin                        see tests/support/fake_admin/world_shares.py
 streams, part, thread, node, without        see tests/support/fake_admin/world_streams.py
@@ -483,6 +484,9 @@ class Script(
 
     def _supports(self, feature: str, highest: str) -> None:
         self.world.features[feature] = self.world.features[feature]._replace(highest=int(highest))
+
+    def _zookeeper(self) -> None:
+        self.world.features.clear()
 
     def _old(self) -> None:
         self.world.old = True
