@@ -114,6 +114,10 @@ def test_accepting_unofficial_spellings_does_not_alter_valid_command_lines(line,
     ("guess", "advice"),
     [
         (
+            "topics rename a b",
+            "Write 'copy' instead of 'topics rename', and put --create --to-topic before the new name.",
+        ),
+        (
             "topics purge orders",
             "Write 'delete-records' instead of 'topics purge', and give a position after --before.",
         ),
