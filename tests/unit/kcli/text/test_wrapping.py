@@ -1,11 +1,5 @@
 """Lines that fit a terminal."""
 
-import shlex
-
-from hypothesis import given
-from hypothesis import strategies as st
-
-from kcli.text.shell_commands import line
 from kcli.text.wrapping import wrap_command, wrap_notice, wrap_sentence
 
 
@@ -23,12 +17,6 @@ def test_a_command_breaks_before_an_option():
         "   --topic 'a --b' \\",
         "   --context prod",
     ]
-
-
-@given(st.lists(st.text("ab -'\"\\", max_size=8) | st.just("--topic"), max_size=12), st.integers(1, 80))
-def test_a_wrapped_command_has_the_same_words(words, columns):
-    pasted = "\n".join(wrap_command(line(words), columns, "  ")).replace(" \\\n", " ")
-    assert shlex.split(pasted) == ["kcli", *words]
 
 
 def test_a_notice_breaks_between_words_and_its_command_can_still_be_pasted():

@@ -289,7 +289,7 @@ def test_a_process_near_its_file_limit_is_reported() -> None:
 def test_names_are_escaped_in_text_and_quoted_in_commands() -> None:
     name = "a'b\x1b[2J; rm \u202e"
     assert printable(name) == r"a'b\x1b[2J; rm \u202e"
-    assert line(["--group", name]) == r"kcli --group $'a\'b\x1b[2J; rm \xe2\x80\xae'"
+    assert line(["--group", name]) == r"kcli --group $'a\x27b\x1b[2J; rm \xe2\x80\xae'"
     assert line(["--group", "x; rm"]) == "kcli --group 'x; rm'"
 
 
