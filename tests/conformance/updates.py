@@ -40,6 +40,7 @@ RELEASES = {
     "0.9": "5373633b",
     "1.0.0": "08419877",
     "1.0.1": "15de8bfc",
+    "1.1.0": "3cbaa157",
 }
 LAST_RELEASE = [*RELEASES][-1]
 BEFORE_CHANGES = (
