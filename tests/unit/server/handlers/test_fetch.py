@@ -186,6 +186,49 @@ async def test_fewer_than_min_bytes_are_returned_at_the_deadline() -> None:
     assert p.clock.now_ms() == 500
 
 
+@pytest.mark.parametrize(
+    ("offset", "min_bytes", "returned_offsets", "waited_ms"),
+    [
+        pytest.param(0, 2500, [0, 1], 0, id="the third batch does not fit"),
+        pytest.param(2, 2500, [2, 3], 500, id="the log ends"),
+        pytest.param(0, 2501, [0, 1], 500, id="the partition's limit is below the minimum"),
+    ],
+)
+async def test_a_backlog_counts_toward_min_bytes_up_to_the_limit_of_its_partition(
+    offset: int, min_bytes: int, returned_offsets: list[int], waited_ms: int
+) -> None:
+    p = plane(a=1)
+    append(p, n=4, size=1000)
+    response = await fetch(p, want(offset=offset, max_bytes=2500), min_bytes=min_bytes)
+    assert (bases(only_partition(response)), p.clock.now_ms()) == (returned_offsets, waited_ms)
+
+
+async def test_a_backlog_counts_toward_min_bytes_even_if_none_of_its_batches_fits() -> None:
+    p = plane(a=2)
+    append(p)
+    append(p, index=1, n=2, size=3000)
+    response = await fetch(p, want(), want(index=1), min_bytes=2500, max_bytes=2500)
+    assert ([bases(r) for r in partitions_of(response)], p.clock.now_ms()) == ([[0], []], 0)
+
+
+async def test_a_waiting_fetch_needs_only_the_bytes_that_a_backlog_leaves_missing() -> None:
+    p = plane(a=2)
+    append(p, n=2, size=1000)
+    response = p.start(request(want(max_bytes=2000), want(index=1), min_bytes=2050), 12)
+    await asyncio.sleep(0.1)
+    append(p, index=1)
+    assert ([bases(r) for r in partitions_of(await response)], p.clock.now_ms()) == ([[0], [0]], 100)
+
+
+async def test_a_fetch_does_not_wait_for_min_bytes_at_the_end_of_an_older_segment() -> None:
+    p = plane(a=1)
+    append(p)
+    p.partition("a").log.roll(p.clock.timestamp_ms())
+    append(p)
+    response = await fetch(p, want(max_bytes=1000), min_bytes=10_000)
+    assert (bases(only_partition(response)), p.clock.now_ms()) == ([0], 0)
+
+
 async def test_fetch_min_bytes_is_capped_at_max_bytes() -> None:
     p = plane(a=1)
     append(p, n=3, size=1000)
