@@ -263,6 +263,14 @@ def test_join_group_v3_succeeds_without_a_member_id() -> None:
     assert sim.response_of("a").member_id == "c-1"
 
 
+def test_after_a_failover_a_follower_starts_a_rebalance_only_with_changed_metadata() -> None:
+    sim = ClassicGroupSimulation()
+    _, follower = sim.start_stable_group("a", "b")
+    sim.restart()
+    assert (code(sim.join("b", follower)), state(sim)) == (ErrorCode.NONE, "Stable")
+    assert (sim.join("b", follower, protocols=TWO), state(sim)) == (None, "PreparingRebalance")
+
+
 def test_an_unused_member_id_delays_a_rebalance_only_until_its_session_expires() -> None:
     sim = ClassicGroupSimulation(QUICK)
     (a,) = sim.start_stable_group("a")
@@ -334,6 +342,19 @@ def test_a_static_member_can_be_replaced_during_a_rebalance() -> None:
     assert code(sim.response_of("a")) is ErrorCode.FENCED_INSTANCE_ID
     sim.advance_ms(3_000)
     assert sim.response_of("b").generation_id == 1
+
+
+def test_a_static_member_that_restarts_during_its_first_join_outlasts_its_session_timeout() -> None:
+    sim = ClassicGroupSimulation(QUICK)
+    (slow,) = sim.start_stable_group("slow", session_ms=50_000)
+    sim.join("first process", instance="i", session_ms=6_000)
+    sim.join("second process", instance="i", session_ms=6_000)
+    sim.advance_ms(9_000)
+    sim.join("slow", slow)
+    response = sim.response_of("second process")
+    assert (code(response), response.generation_id) == (ErrorCode.NONE, 2)
+    sim.advance_ms(6_000)  # its session began with that response
+    assert sim.heartbeat(response.member_id, 2, "i") is ErrorCode.UNKNOWN_MEMBER_ID
 
 
 def test_a_rebalance_keeps_absent_static_members() -> None:

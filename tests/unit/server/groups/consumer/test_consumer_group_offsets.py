@@ -32,6 +32,20 @@ def test_offset_commit_accepts_any_member_epoch_since_partition_assignment() -> 
     assert sim.commit(8) is ErrorCode.NONE
 
 
+def test_offset_commit_accepts_an_earlier_epoch_until_the_partition_is_revoked() -> None:
+    """KIP-1251. Member a has owned the partition since epoch 2, and must give it up in epoch 3."""
+    sim = ConsumerGroupSimulation(t=1, u=1)
+    client = sim.add_client("a")
+    sim.add_client("b", topics=["u"])
+    sim.run_rounds()
+    client.topics = ["u"]
+    sim.poll(client)
+    assert (client.epoch, client.assigned) == (3, frozenset())
+    assert [sim.commit(5, "a", epoch) for epoch in (2, 1)] == [ErrorCode.NONE, ErrorCode.STALE_MEMBER_EPOCH]
+    sim.poll(client)
+    assert sim.commit(6, "a", 2) is ErrorCode.STALE_MEMBER_EPOCH
+
+
 @pytest.mark.parametrize(
     ("member_id", "epoch", "code"),
     [
@@ -79,6 +93,26 @@ def test_empty_group_converts_between_classic_and_consumer_protocols() -> None:
     sim.restart()
     assert [(group.group_type, group.group_state) for group in sim.shard.list_groups((), ())] == [("classic", "Stable")]
     assert sim.fetch_offset() == 3
+
+
+def test_an_unused_classic_member_id_does_not_keep_out_the_new_protocol() -> None:
+    sim = ConsumerGroupSimulation(t=2)
+    pending_id = sim.join("classic").member_id
+    assert sim.heartbeat_error("a", 0, **JOIN) is ErrorCode.NONE
+    assert sim.join("classic", pending_id, session_ms=30_000).error_code == ErrorCode.NONE
+    sim.advance_ms(20_000)  # the timer of the pending id removes nobody
+    assert sim.group.members.keys() == {"a", pending_id}
+
+
+def test_a_restarted_classic_static_member_takes_its_own_place_in_a_full_group() -> None:
+    sim = ConsumerGroupSimulation(GroupConfig(consumer=ConsumerConfig(max_size=2)), t=2)
+    sim.add_client("a")
+    sim.join("first process", instance="i")
+    response = sim.join("second process", instance="i")
+    assert sim.group.members.keys() == {"a", response.member_id}
+    with pytest.raises(Rejected) as raised:
+        sim.join("another instance", instance="j")
+    assert raised.value.code is ErrorCode.GROUP_MAX_SIZE_REACHED
 
 
 def test_list_groups_shows_the_group_type() -> None:

@@ -5,7 +5,7 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol.errors import ErrorCode, Rejected
-from kcli_protocol.ids import LOST_DIR, NO_LEADER, UNASSIGNED_DIR, DirectoryId, NodeId
+from kcli_protocol.ids import KAFKA_LOST_DIR, LOST_DIR, NO_LEADER, UNASSIGNED_DIR, DirectoryId, NodeId
 from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, PartitionResult, TopicPartitions
 from kcli_server.metadata.controller.elect_leaders import elect_leaders, elect_next_leaders, elect_unclean_leaders
 from kcli_server.metadata.image import RECOVERING, Image
@@ -107,7 +107,11 @@ def test_sole_replica_with_lost_dir_leads_only_after_unclean_election(elr: bool)
     assert (error, now.leader, now.isr, now.directories) == (DONE, ZERO, (ZERO,), (UNASSIGNED_DIR,))
 
 
-@pytest.mark.parametrize(("directory", "leader"), [(GONE, ZERO), (LOST_DIR, NO_LEADER)], ids=["gone", "failed"])
+@pytest.mark.parametrize(
+    ("directory", "leader"),
+    [(GONE, ZERO), (LOST_DIR, NO_LEADER), (KAFKA_LOST_DIR, NO_LEADER)],
+    ids=["gone", "failed", "failed-on-kafka"],
+)
 def test_automatic_unclean_election_skips_a_replica_whose_log_dir_may_come_back(
     directory: DirectoryId, leader: NodeId
 ) -> None:

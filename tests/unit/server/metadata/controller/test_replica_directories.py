@@ -6,7 +6,7 @@ from uuid import UUID
 import pytest
 
 from kcli_protocol.errors import ErrorCode
-from kcli_protocol.ids import LOST_DIR, NO_LEADER, DirectoryId, NodeId
+from kcli_protocol.ids import KAFKA_LOST_DIR, LOST_DIR, NO_LEADER, DirectoryId, NodeId
 from kcli_protocol.messages.assign_replicas_to_dirs import (
     AssignReplicasToDirsRequest,
     RequestDirectoryData,
@@ -91,11 +91,12 @@ def test_last_isr_member_in_a_new_dir_is_ineligible_with_elr_disabled() -> None:
     assert assign_directory(before) == ((), ErrorCode.INELIGIBLE_REPLICA)
 
 
-def test_a_replica_in_a_lost_directory_stops_leading() -> None:
+@pytest.mark.parametrize("lost", [LOST_DIR, KAFKA_LOST_DIR])
+def test_a_replica_in_a_lost_directory_stops_leading(lost: DirectoryId) -> None:
     before = image(made((ZERO, ONE)))
-    assignment = RequestDirectoryData(LOST_DIR, [RequestTopicData(TOPIC, [RequestPartitionData(0)])])
+    assignment = RequestDirectoryData(lost, [RequestTopicData(TOPIC, [RequestPartitionData(0)])])
     decision = assign_directories(
         before, STATIC, AssignReplicasToDirsRequest(ZERO, before.brokers[ZERO].epoch, [assignment])
     )
     now = after(before, decision.records)
-    assert (now.leader, now.isr, now.directories) == (ONE, (ONE,), (LOST_DIR, directory(ONE)))
+    assert (now.leader, now.isr, now.directories) == (ONE, (ONE,), (lost, directory(ONE)))
