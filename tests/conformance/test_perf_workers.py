@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
 import pytest
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 from kcli.clock import wall_clock_ms
 from kcli.testing import Cluster
@@ -82,6 +83,17 @@ def test_consumers_read_each_record_of_uneven_partitions_once(perf, client, opti
     result = perf(f"consume orders --client {client} {options}")
     assert (result["records"], result["complete"], result["idle_ms"]) == (2000, True, 0)
     assert sum(interval["records"] for interval in result["series"]) == 2000
+
+
+@pytest.mark.parametrize("client", CLIENTS)
+def test_a_partition_whose_committed_offset_is_beyond_its_end_is_read_from_the_start(cluster, perf, client):
+    producer = Producer({"bootstrap.servers": cluster.bootstrap})
+    for partition in (0, 1) * 10:
+        producer.produce("orders", b"value", partition=partition)
+    assert producer.flush(SECONDS) == 0
+    with closing(Consumer({"bootstrap.servers": cluster.bootstrap, "group.id": "g"})) as consumer:
+        consumer.commit(offsets=[TopicPartition("orders", 0, 0), TopicPartition("orders", 1, 50)], asynchronous=False)
+    assert perf(f"consume orders -g g --client {client}")["records"] == 20
 
 
 def test_the_end_of_a_topic_may_be_a_transaction_marker(perf):

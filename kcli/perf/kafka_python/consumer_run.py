@@ -90,7 +90,7 @@ class _Consumer(ConsumerRebalanceListener):  # type: ignore[misc]
 
     def positions(self) -> Mapping[TopicPartition, int]:
         consumer = self._consumer
-        # Before a partition's first fetch, position() could block.
+        # Before a partition's first successful fetch, position() could block, or return an offset that is out of range.
         return {
             TopicPartition(*partition): -1 if consumer.highwater(partition) is None else consumer.position(partition)
             for partition in consumer.assignment()
