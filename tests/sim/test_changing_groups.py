@@ -14,6 +14,7 @@ from kcli.client.pipeline.client_configs import FetchConfig
 from kcli.cluster.faults import Fault
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.commands.console_consumer.group_reader import MemberReader
+from kcli.records.plan.record_filter import record_filter
 from kcli_server.local_control.interceptor import Interceptor
 from tests.sim.actors import Place
 from tests.sim.kcli_network import SimNetwork
@@ -55,13 +56,13 @@ class Cluster:
     def log(self, topic, partition=0):
         return self.topics.logs[topic, partition]
 
-    async def consume(self, configs, *topics, include=None, timeout_ms=8_000, max_records=NO_LIMIT, until_end=False):
+    async def consume(self, configs, *topics, include=None, timeout_ms=8_000, max_records=NO_LIMIT, **changes):
         configs = {"auto.offset.reset": "earliest", "metadata.max.age.ms": "1000"} | configs
         group = GroupConfig.of(configs, "g")
         task = read_task(timeout_ms, max_records, group)._replace(
             selection=TopicSelection(topics, include and re.compile(include)),
             configs=FetchConfig.of(configs),
-            until_end=until_end,
+            **changes,
         )
         turns, notices, rng = Turns(), [], self.nodes.rng
         pipe = Pipe(turns, rng, quick=True)
@@ -156,3 +157,21 @@ async def test_a_member_that_does_not_commit_ignores_pending_offsets():
     await cluster.begin_commit(8)
     run = await cluster.consume({"enable.auto.commit": "false"}, "t", until_end=True)
     assert (run.exit_code, run.lines) == (0, cluster.log("t"))
+
+
+async def test_a_search_that_ends_early_lists_its_unread_partitions(tmp_path):
+    cluster = await Cluster().start()
+    interceptor = Interceptor(str(tmp_path), cluster.nodes[0].broker, None)
+    cluster.nodes[0].intercept_clients(interceptor.intercept)
+    fault = Fault(LocalCluster(str(tmp_path)), ["Fetch"], topic="u", error="NOT_LEADER_OR_FOLLOWER")
+
+    async def summary():
+        interceptor.reload()
+        search = record_filter(texts=["absent"])
+        run = await cluster.consume(CLASSIC, "t", "u", timeout_ms=2_000, until_end=True, filter=search)
+        return next(notice for notice in run.notices if notice.startswith("Searched 10 records"))
+
+    with fault:
+        assert (await summary()).endswith("The search ended early. Not searched to the end: u-0.")
+    assert (await summary()).endswith("0 records match.")
+    interceptor.close()

@@ -11,8 +11,9 @@ from kcli.client.consumer.fetched_chunks import CHUNK_BYTES, BatchRules, ChunkSp
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.commands.console_consumer.group_printer import GroupPrinter
 from kcli.commands.console_consumer.printer import MIN_RECORDS_FOR_COMPILED_READER, Printer
+from kcli.commands.console_consumer.skipped_records import SkippedRecords
 from kcli.records.consoles.runs import UnprintableRecord
-from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter, record_filter
 from kcli.records.render.console import Json, Text
 from kcli.records.render.record_template import Template
 from kcli_protocol.records import body, build, fast_reader
@@ -175,6 +176,36 @@ def test_group_consumer_position_excludes_a_record_cut_off_by_a_broken_pipe():
     with pytest.raises(BrokenPipeError):
         printer.write()
     assert read_offsets == {("t", 0): 2}
+
+
+@pytest.mark.parametrize("written_matches", range(1, 8))
+@pytest.mark.parametrize("reads_again", [False, True])
+def test_the_skipped_records_of_a_partly_written_batch_count_once_when_they_are_committed(written_matches, reads_again):
+    records = [Record(0, 5, None, value) for value in (b"other", b"other", b"match") * 4]
+    batches = [build.build(records, base_offset=offset) for offset in (0, 12)]
+    read_offsets = {}
+    skipped = SkippedRecords()
+    out = FullOutput(len(b"match\n") * written_matches)
+    search = record_filter(texts=["match"])
+    printer = GroupPrinter(
+        Text({}), search, ALL, skip=False, out=out, check=lambda: None, now_ms=lambda: 0, skipped=skipped
+    )
+    printer.member = member(read_offsets)
+    printer.print_chunk(*chunks_of(batches))
+    with pytest.raises(BrokenPipeError):
+        printer.write()
+    for _ in range(2):
+        printer.committed(read_offsets, error=0)
+        assert (read_offsets, skipped.count) == ({("t", 0): 3 * written_matches}, 2 * written_matches)
+
+    out.room = ALL
+    if reads_again:
+        printer.revoked([("t", 0)])
+        for chunk in chunks_of(batches, start=read_offsets["t", 0]):
+            printer.print_chunk(chunk)
+    printer.write()
+    printer.committed(read_offsets, error=0)
+    assert (printer.count, skipped.count) == (8, 16)
 
 
 class StalledOutput:
