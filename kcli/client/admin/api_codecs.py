@@ -14,6 +14,7 @@ from kcli_protocol.messages.by_hand import ALL
 KEYS = {stem: key for key, (_, stem, *_) in ALL.items()}
 # Newer versions identify topics by id, which would need another look-up.
 NEWEST = {"OffsetFetch": 9, "OffsetCommit": 9, "Fetch": 12}
+FACTOR_GUARD_SINCE = 1  # the version of AlterPartitionReassignments in Kafka 4.1
 
 
 class ApiCodec(NamedTuple):
@@ -43,4 +44,8 @@ def codec(name: str) -> ApiCodec:
 
 
 def codec_of(request: Any) -> ApiCodec:
-    return codec(type(request).__name__.removesuffix("Request"))
+    """The codec of a request, without the versions that would drop its guard of the replication factor."""
+    api_codec = codec(type(request).__name__.removesuffix("Request"))
+    if api_codec.name == "AlterPartitionReassignments" and not request.allow_replication_factor_change:
+        return api_codec._replace(oldest=FACTOR_GUARD_SINCE)
+    return api_codec
