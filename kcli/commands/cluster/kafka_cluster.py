@@ -3,6 +3,7 @@
 import click
 
 from kcli.brokers.api_versions import report_api_versions
+from kcli.brokers.unlisted import unlisted_broker_notes
 from kcli.client import admin as admin_client
 from kcli.cluster import status_text
 from kcli.command_line import argparse4j, dry_runs, options
@@ -43,9 +44,11 @@ def list_endpoints(admin: admin_client.Admin, controllers: bool, include_fenced_
     if controllers and include_fenced_brokers:
         raise Failure("The option --include-fenced-brokers is only supported with --bootstrap-server option")
     endpoints = admin.describe_cluster(controllers=controllers, fenced=include_fenced_brokers).brokers
+    notes = unlisted_broker_notes(admin, endpoints) if include_fenced_brokers else []
     return Report(
         status_text.endpoints(endpoints, controllers=controllers),
         status_text.endpoints_data(endpoints, controllers=controllers),
+        advice="\n".join(notes) or None,
     )
 
 

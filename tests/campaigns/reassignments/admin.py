@@ -57,6 +57,9 @@ class ModelAdmin:
     def pause(self, seconds):
         time.sleep(seconds)  # the maintenance campaign lets the model's time pass instead
 
+    def lists_fenced_brokers(self):
+        return True
+
     def cluster_id(self):
         return "model"
 
