@@ -7,7 +7,6 @@ refers to that log directory, and must not write to the original's records.
 """
 
 import os
-import shlex
 from collections.abc import Iterator, Mapping, Sequence
 
 from kcli.client.connection import properties
@@ -15,6 +14,7 @@ from kcli.client.model.nodes import DirectoryMeta
 from kcli.clock import wall_clock_ms
 from kcli.cluster.atomic_files import reading, write_atomically, writing
 from kcli.errors import Failure
+from kcli.text.shell_commands import quoted
 
 CONFIGS = "server.properties"
 META = "meta.properties"
@@ -154,7 +154,7 @@ def format_new_directories(configs: Mapping[str, str], node: str, node_id: int) 
             f"{unformatted[0]} is not formatted, and a log directory that node {node_id} had is missing. Is its disk"
             " mounted?",
             "If its records are permanently lost: kcli storage format --ignore-formatted -t "
-            f"{formatted[0].cluster_id} -c {shlex.quote(os.path.join(node, CONFIGS))}",
+            f"{quoted(formatted[0].cluster_id)} -c {quoted(os.path.join(node, CONFIGS))}",
         )
     for path in unformatted:
         with writing(path):

@@ -6,7 +6,6 @@ themselves are in `kcli_server/local_control/controlled_node.py`.
 
 import json
 import os
-import shlex
 import signal
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -17,6 +16,7 @@ from kcli.cluster.atomic_files import reading, writing
 from kcli.cluster.node_directory import RUNNING, NodeDirectory
 from kcli.errors import Failure
 from kcli.polling import Polling
+from kcli.text.shell_commands import quoted
 from kcli_server.model.cluster_directory import COMMAND_SUFFIX, RELOAD, REPLY_SUFFIX, UNFINISHED_SUFFIX
 
 TIMEOUT_S = 30.0
@@ -65,7 +65,7 @@ def check_channels(directories: Sequence[NodeDirectory]) -> None:
     """Raise Failure if a running node was started by an earlier release of kcli, and so cannot receive commands."""
     for directory in directories:
         if not directory.has_channel and directory.is_alive:
-            option = f"--dir {shlex.quote(os.path.dirname(directory.path))}"
+            option = f"--dir {quoted(os.path.dirname(directory.path))}"
             raise Failure(
                 f"Node {directory.node} was started by an earlier version of kcli that does not support this.",
                 f"Restart the nodes: kcli cluster down {option} && kcli cluster up {option}",

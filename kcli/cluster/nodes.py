@@ -4,7 +4,6 @@ Call functions that change something inside `LocalCluster.locked()`.
 """
 
 import os
-import shlex
 import time
 from collections.abc import Callable, Sequence
 
@@ -18,6 +17,7 @@ from kcli.cluster.status_text import NodeRow
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure
 from kcli.polling import Polling
+from kcli.text.shell_commands import quoted
 
 POLL_S = 0.05
 PORT_RELEASE_S = 2.0  # how long the system may keep a port of a node that has just ended
@@ -216,7 +216,12 @@ def port_allocator(host: str) -> Callable[[int], int]:
 
 def dir_option(cluster: LocalCluster) -> str:
     """The --dir option that a suggested command needs to refer to this cluster; empty for the default one."""
-    return "" if cluster.path == os.path.abspath(default_path()) else f" --dir {shlex.quote(cluster.path)}"
+    return "".join(f" {quoted(word)}" for word in dir_arguments(cluster))
+
+
+def dir_arguments(cluster: LocalCluster) -> tuple[str, ...]:
+    """The words of `dir_option`, without quotes."""
+    return () if cluster.path == os.path.abspath(default_path()) else ("--dir", cluster.path)
 
 
 def read_node(directory: NodeDirectory) -> LocalNode:

@@ -1,6 +1,5 @@
 """The text output and JSON data of `kcli cluster status` and `up`, and the table of list-endpoints."""
 
-import shlex
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
@@ -8,6 +7,7 @@ from kcli.client.model import Broker
 from kcli.client.model.nodes import LocalNode
 from kcli.cluster import node_configs
 from kcli.errors import few_of
+from kcli.text.shell_commands import quoted
 from kcli.text.tables import ACTIVE, table_text
 from kcli.text.units import format_duration, format_size
 
@@ -65,13 +65,13 @@ def up(
         f"  stop     kcli cluster down{dir_option}",
     ]
     if admin_properties is not None:
-        user = shlex.quote(admin_properties.replace("admin.", "user."))
+        user = quoted(admin_properties.replace("admin.", "user."))
         permissions = (
             "kcli acls add --allow-principal User:user --operation All --topic '*' --group '*' --context local"
         )
         lines[2:2] = [
             f"  use it   kcli context set local --bootstrap-server {bootstrap}"
-            f" --command-config {shlex.quote(admin_properties)}",
+            f" --command-config {quoted(admin_properties)}",
             "           kcli context use local",
             f"  others   --command-config {user}, with the permissions that you grant:",
             f"           {permissions}",

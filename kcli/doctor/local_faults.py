@@ -1,6 +1,5 @@
 """The fault rules and the stopped nodes of a cluster that `kcli cluster` or a test has started on this machine."""
 
-import shlex
 from collections.abc import Collection
 from contextlib import suppress
 
@@ -9,7 +8,7 @@ from kcli.cluster import default_cluster, known_clusters
 from kcli.cluster.fault_text import rule_text
 from kcli.cluster.faults import list_rules
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.cluster.nodes import dir_option, read_node
+from kcli.cluster.nodes import dir_arguments, dir_option, read_node
 from kcli.doctor.model import ActiveFault
 from kcli.errors import Failure
 
@@ -31,7 +30,7 @@ def start_commands(addresses: Collection[Address]) -> dict[int, tuple[str, ...]]
     if cluster is None:
         return {}
     stopped = [read_node(directory).id for directory in cluster.directories() if not directory.is_alive]
-    return {node: ("cluster", "start", str(node), *shlex.split(dir_option(cluster))) for node in stopped}
+    return {node: ("cluster", "start", str(node), *dir_arguments(cluster)) for node in stopped}
 
 
 def _running_cluster_at(addresses: Collection[Address]) -> LocalCluster | None:

@@ -16,7 +16,7 @@ from kcli.report import printable
 from kcli.text.format_timestamps import format_utc
 from kcli.text.shell_commands import line
 from kcli.text.units import count_of, format_duration, format_size
-from kcli.text.wrapping import wrap_command, wrap_sentence
+from kcli.text.wrapping import wrap_advice, wrap_command, wrap_sentence
 
 INDENT = " " * (max(map(len, SEVERITIES)) + 2)
 PLACEHOLDER = re.compile(r"\{(\w+)(?: (\w+))?\}")
@@ -131,7 +131,7 @@ def finding_lines(finding: Finding, cluster_options: Sequence[str], columns: int
     message = format_message(finding.message, finding.facts)
     lines = wrap_sentence(f"{finding.severity:{len(INDENT) - 2}}  {finding.check}: {message}", columns, INDENT)
     if finding.advice:
-        lines += wrap_sentence(INDENT + format_message(finding.advice, finding.facts), columns, INDENT)
+        lines += wrap_advice(INDENT + format_message(finding.advice, finding.facts), columns, INDENT)
     for words in finding.commands[:MAX_COMMANDS]:
         lines += wrap_command(_command_line(shortened(words), cluster_options), columns, INDENT)
     if omitted := len(finding.commands[MAX_COMMANDS:]):

@@ -12,6 +12,7 @@ from itertools import zip_longest
 from typing import BinaryIO, NamedTuple
 
 from kcli.errors import Failure
+from kcli.text.shell_commands import quoted
 from kcli_protocol.errors import Rejected
 from kcli_protocol.ids import METADATA_TOPIC, NodeId, uuid_text
 from kcli_protocol.records import batch, body, control
@@ -178,7 +179,7 @@ class _Replayer:
                         self._batch(f"{path}: position {at}", head, data)
                     self.next_offset = max(self.next_offset, head.next_offset)
         except IsADirectoryError as error:
-            raise Failure(f"{path} is a directory", f"Use: --directory {path}") from error
+            raise Failure(f"{path} is a directory", f"Use: --directory {quoted(path)}") from error
         except OSError as error:
             raise Failure(f"Cannot read {path}: {error.strerror}") from error
         except _Corruption as corruption:

@@ -11,7 +11,9 @@ from kcli.system.shell import SHELL
 
 def line(words: Iterable[str], cluster_options: Iterable[str] = ()) -> str:
     """Return a quoted kcli command line for a shell, followed by the options that specify the cluster."""
-    return " ".join(["kcli", *(quoted(word) for word in (*words, *cluster_options))])
+    *beginning, last = map(quoted, ("kcli", *words, *cluster_options))
+    # With a final period, the command would be wrapped as a sentence, and a name could begin a line.
+    return " ".join([*beginning, f'"{last}"' if last.endswith(".") else last])
 
 
 def topic_arguments(topics: Sequence[str]) -> tuple[str, ...]:
@@ -26,4 +28,4 @@ def path_argument(path: str) -> str:
 
 def quoted(word: str) -> str:
     """A word, quoted for the user's shell."""
-    return SHELL.quote_untrusted(word)
+    return SHELL.quote(word)

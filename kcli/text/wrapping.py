@@ -7,6 +7,7 @@ from kcli.system.shell import SHELL
 
 SHELL_WORD = re.compile(SHELL.word_pattern)
 FINAL_COMMAND = re.compile(rf"(?<=[:.|]) ((?:{SHELL.command_pattern}).*[^.?])$")
+_FURTHER_COMMAND = re.compile(rf"[:.] (?:{SHELL.command_pattern})")
 CONTINUED = SHELL.continuation
 
 
@@ -32,12 +33,34 @@ def wrap_notice(text: str, columns: int) -> str:
             lines.append(line)
         elif content.startswith("kcli ") and not content.endswith((".", "?")):
             lines += wrap_command(content, columns, indent)
-        elif command := FINAL_COMMAND.search(line):
-            lines += wrap_sentence(line[: command.start()], columns, indent)
-            lines += wrap_command(command[1], columns, f"{indent}  ")
         else:
-            lines += wrap_sentence(line, columns, indent)
+            lines += wrap_advice(line, columns, indent)
     return "\n".join(lines)
+
+
+def wrap_advice(line: str, columns: int | None, indent: str) -> list[str]:
+    """Wrap sentences that may end with a command or with options, so that none of their arguments begins a line."""
+    if columns is None or len(line) <= columns:
+        return [line]
+    if match := FINAL_COMMAND.search(line):
+        command = match[1]
+        if _FURTHER_COMMAND.search(command):
+            return [line]  # a name may look like the beginning of a command
+    else:
+        lines = wrap_sentence(line, columns, indent)
+        command = _final_options(line)
+        if "".join(lines[-1:]).endswith(command):
+            return lines
+    sentences = line.removesuffix(f" {command}")
+    return wrap_sentence(sentences, columns, indent) + wrap_command(command, columns, f"{indent}  ")
+
+
+def _final_options(line: str) -> str:
+    """The options with values that end a line, as in `Add: --group g --topic t`; empty if it ends otherwise."""
+    options = f"--{line.partition(': --')[2]}"
+    words = SHELL_WORD.findall(options)
+    are_pairs = len(words) % 2 == 0 and all(word.startswith("--") for word in words[::2])
+    return options if are_pairs else ""
 
 
 def wrap_command(command: str, columns: int | None, indent: str = "") -> list[str]:

@@ -7,6 +7,7 @@ Source: KIP-651 (PEM), RFC 7468, RFC 7292.
 
 import base64
 import re
+import shlex
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, NamedTuple
 
@@ -122,9 +123,10 @@ def _kind(data: bytes) -> str | None:
 
 
 def _unknown_format(path: str) -> SecurityError:
+    source = path if shlex.quote(path) == path else "FILE"  # shells differ in how they read quotes
     return SecurityError(
         f"{path} is neither PEM, PKCS #12 nor JKS",
-        f"Convert it with Java's keytool: keytool -importkeystore -srckeystore {path} -destkeystore store.p12 "
+        f"Convert it with Java's keytool: keytool -importkeystore -srckeystore {source} -destkeystore store.p12 "
         "-deststoretype PKCS12",
     )
 

@@ -162,7 +162,10 @@ def wrong_advertised_address(
     working = route.destination(reported_by)
     # The only broker must be the one that has responded.
     if addresses.keys() == {broker} and route.destination(addresses[broker]) != working:
-        advice += f" Or add: --connect-to {format_address(addresses[broker])}={format_address(working)}"
+        from kcli.text.shell_commands import quoted  # not for every start
+
+        rule = f"{format_address(addresses[broker])}={format_address(working)}"
+        advice += f" Or add: --connect-to {quoted(rule)}"
     else:
         advice += f" For --proxy and --connect-to, see {GUIDE}."
     source = format_address(reported_by)

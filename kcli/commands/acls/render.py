@@ -87,7 +87,7 @@ def others(acls: Sequence[Acl], requested: Entries) -> list[str]:
     entries = [acl.entry for acl in acls]
     options = [f"--operation {_typed(entry.operation)}" for entry in entries]
     if any(entry.host != EVERY for entry in itertools.chain(entries, *requested.values())):
-        options += [f"--{entry.permission.lower()}-host {SHELL.quote_untrusted(entry.host)}" for entry in entries]
+        options += [f"--{entry.permission.lower()}-host {SHELL.quote(entry.host)}" for entry in entries]
     return ["There is:", *(f"  {_short(acl)}" for acl in acls), f"To name these: {' '.join(dict.fromkeys(options))}"]
 
 

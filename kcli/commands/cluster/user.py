@@ -1,7 +1,5 @@
 """kcli cluster user: add a user to a secured cluster."""
 
-import shlex
-
 import click
 
 from kcli.cluster import users
@@ -9,6 +7,7 @@ from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.commands.cluster.cluster_directory import cluster_to_change, dir_option, existing_cluster
 from kcli.report import Report
+from kcli.text.shell_commands import quoted
 
 
 @click.command(
@@ -29,9 +28,9 @@ def user(name: str, renew: bool, dry_run: bool, path: str | None) -> Report:
     cluster = cluster_to_change(path)
     with cluster.locked():
         properties = users.add_user(cluster, name, renew=renew)
-    text = f"User {name} logs in with: --command-config {shlex.quote(properties)}\n"
+    text = f"User {name} logs in with: --command-config {quoted(properties)}\n"
     if not renew:
         permissions = f"--allow-principal User:{name} --operation All --topic '*' --group '*'"
-        admin = shlex.quote(cluster.client_properties(ADMIN))
+        admin = quoted(cluster.client_properties(ADMIN))
         text += f"ACLs decide what it may do, e.g.: kcli acls add {permissions} --command-config {admin}\n"
     return Report(text, {"user": name, "commandConfig": properties})

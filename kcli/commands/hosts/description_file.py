@@ -1,7 +1,6 @@
 """The inventory of a cluster (cluster.yaml): the --file and HOST... arguments, and reading and changing the file."""
 
 import os
-import shlex
 from collections.abc import Callable
 from typing import Any
 
@@ -15,6 +14,7 @@ from kcli.commands.hosts.plan.description import parse_description
 from kcli.errors import Failure
 from kcli.files import documents
 from kcli.files.yaml_edits import apply_values
+from kcli.text.shell_commands import quoted
 
 DEFAULT_FILE = "cluster.yaml"
 Function = Callable[..., Any]
@@ -52,7 +52,7 @@ def read_cluster(path: str) -> HostsCluster:
 def read_document(path: str) -> dict[str, Any]:
     """Read an inventory file as a dictionary. Raises Failure."""
     if not os.path.exists(path):
-        raise Failure(f"There is no {path}.", f"Create it: kcli hosts init h1 h2 h3 > {shlex.quote(path)}")
+        raise Failure(f"There is no {path}.", f"Create it: kcli hosts init h1 h2 h3 > {quoted(path)}")
     document: dict[str, Any] = documents.load_yaml(path, "hosts")
     return document
 

@@ -1,7 +1,6 @@
 """kcli hosts logs, run, copy: print logs, run shell commands and copy files on all hosts."""
 
 import os
-import shlex
 import tarfile
 import tempfile
 import threading
@@ -87,7 +86,7 @@ def logs(names: Sequence[str], follow: bool, count: int, path: str) -> int:
     """Print the last lines of the nodes' logs."""
 
     def tail_command(host: Host) -> str:
-        files = " ".join(shlex.quote(f"{member.log}/server.out") for member in host.members)
+        files = " ".join(openssh.quote(f"{member.log}/server.out") for member in host.members)
         return f"exec tail -q -n {count}{' -F' * follow} {files}"
 
     report = _run_on_hosts(choose_hosts(read_cluster(path), names), tail_command, is_text=True)

@@ -1,7 +1,6 @@
 """Checks of resources that run out: disks on all brokers, open files and memory on this machine."""
 
 import posixpath
-import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
@@ -19,6 +18,7 @@ from kcli.doctor.model import (
     LocalMachine,
     Snapshot,
 )
+from kcli.text.shell_commands import quoted
 from kcli.text.units import count_of
 
 # Fractions of a disk. Brokers stop when a disk has no space left.
@@ -140,7 +140,7 @@ def _stray_logs(process: BrokerProcess) -> Finding:
         "broker": process.broker,
         "count": len(process.stray_logs),
         "size": ByteSize(sum(process.stray_logs.values())),
-        "patterns": " ".join(f"{shlex.quote(log_dir)}/*-stray" for log_dir in log_dirs),
+        "patterns": " ".join(f"{quoted(log_dir)}/*-stray" for log_dir in log_dirs),
     }
     logs = count_of(len(process.stray_logs), "stray log")
     message = f"Broker {{broker}} has {{size}} in {logs} that were deleted or reassigned while it was down."

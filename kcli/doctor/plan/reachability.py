@@ -24,6 +24,7 @@ from kcli.doctor.plan.controllers import late_controllers, quorum_risk
 from kcli.doctor.plan.naming import partition_names
 from kcli.doctor.plan.partitions import brokers_blocking_partitions, out_of_sync
 from kcli.system.input_files import HOSTS_FILE
+from kcli.text.shell_commands import quoted
 
 LOOPBACK = ("localhost", "127.", "::1", "0.0.0.0", "::")
 DAY_MS = 86_400_000
@@ -83,7 +84,13 @@ def _wrong_advertised_address(check: str, message: str, broker: Broker, snapshot
         facts["setting"] = f"advertised.listeners={snapshot.protocol}://{working_address}"
         advice = "Set {setting} in its server.properties and restart it. "
         advice += "Remote clients need an address that is reachable from their machines."
-        advice += f" Or add to kcli's commands: --connect-to {{address}}={working_address}"
+        rule = f"{_address(broker)}={working_address}"
+        advice += " Or add to kcli's commands: --connect-to "
+        if quoted(rule) == rule:
+            advice += f"{{address}}={working_address}"
+        else:
+            facts["rule"] = quoted(rule)
+            advice += "{rule}"
         return Finding(check, CRITICAL, message, facts, advice)
     advice = "Start it. If it is already running, set advertised.listeners to an address that this machine can reach."
     if broker.host.startswith(LOOPBACK) and working_address and not working_address.startswith(LOOPBACK):

@@ -5,7 +5,6 @@ For reading, a directory may replace the registry: a file:// URL in the configs,
 
 import ipaddress
 import os
-import shlex
 from collections.abc import Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
@@ -21,6 +20,7 @@ from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.registry import SchemaSource
 from kcli.system.input_files import path_of_file_url
 from kcli.system.support import local_cluster_advice
+from kcli.text.shell_commands import quoted
 
 if TYPE_CHECKING:
     from kcli.records.registry.client import RegistryClient
@@ -113,7 +113,7 @@ def _only_a_directory(connection: Connection, path: str) -> ConfigurationError:
 
 
 def _restart_with_registry(cluster_directory: str) -> str:
-    option = f"--dir {shlex.quote(cluster_directory)}"
+    option = f"--dir {quoted(cluster_directory)}"
     return f"kcli cluster down {option}; kcli cluster up --schema-registry {option}"
 
 

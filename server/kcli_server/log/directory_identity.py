@@ -7,6 +7,7 @@ Source: KIP-631, KIP-858; what Apache Kafka 4.3.1 rejects (MetaPropertiesEnsembl
 """
 
 import logging
+import shlex
 from collections.abc import Sequence
 
 from kcli_protocol.ids import METADATA_TOPIC, DirectoryId
@@ -80,9 +81,10 @@ def _not_formatted(directory: LogDir, cluster_id: str | None, *, has_metadata: b
     else:
         what = "A new directory needs"
         option = "--ignore-formatted "
+    is_plain_word = cluster_id and shlex.quote(cluster_id) == cluster_id  # another id might run in a shell
     return (
         f"Log directory {directory.path} is not formatted: no {FILE} is there. Is its disk mounted? {what}"
-        f" `kcli storage format {option}-t {cluster_id or 'CLUSTER_ID'} -c CONFIG`."
+        f" `kcli storage format {option}-t {cluster_id if is_plain_word else 'CLUSTER_ID'} -c CONFIG`."
     )
 
 

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 
 from kcli.commands.hosts.model import DataDirectory, Host, HostNode, HostsCluster, HostState
 from kcli.text import shell_commands
+from kcli.text.shell_commands import quoted
 from kcli.text.units import format_size
 
 MIN_FREE_BYTES = 256 << 20  # for the first segments of a node
@@ -42,7 +43,7 @@ def _unusable(cluster: HostsCluster, node: int, path: str, directory: DataDirect
         return [_not_mounted(cluster, path)]
     problems = []
     meta = directory.meta or {}
-    advice = f"If its data is not needed, move it away: mv {path} {path}.old"
+    advice = f"If its data is not needed, move it away: mv {quoted(path)} {quoted(f'{path}.old')}"
     if meta and meta.get("cluster.id") != cluster.id:
         problems.append(f"{path} belongs to another cluster: {meta.get('cluster.id')}. {advice}")
     elif meta and meta.get("node.id") != str(node):

@@ -3,6 +3,7 @@
 ssh never prompts here, but fails. Source: ssh(1), ssh_config(5); exit code 255 means that ssh itself has failed.
 """
 
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -32,6 +33,11 @@ ADVICE = {  # part of a message of ssh -> what to do
     "Permission denied": "Install your key there: ssh-copy-id {}",
     "Could not resolve hostname": "Check the spelling, or define the name in ~/.ssh/config.",
 }
+
+
+def quote(word: str) -> str:
+    """Quote a word for a host's login shell. Backslashes stand outside the quotes, in which fish would read them."""
+    return shlex.quote(word).replace("\\", r"'\\'")
 
 
 class SshFailure(Failure):

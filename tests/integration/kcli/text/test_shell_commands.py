@@ -5,6 +5,7 @@ from itertools import product
 
 import pytest
 
+from kcli.commands.hosts.ssh import openssh
 from kcli.text.shell_commands import line
 from kcli.text.wrapping import wrap_command
 from tests.support.machines.systems import need_program
@@ -81,3 +82,10 @@ def test_a_shell_that_may_misread_a_name_never_runs_it(shell, tmp_path):
 def test_the_check_notices_a_name_that_runs(shell, tmp_path):
     run_script(shell, LINE_BY_LINE[shell], tmp_path, lines="kcli 'a';ran #'\n")
     assert (tmp_path / "has-run").exists()
+
+
+@pytest.mark.parametrize("shell", ["sh", "bash", "zsh", "fish"])
+def test_the_login_shell_of_a_host_reads_a_path_unchanged(shell, tmp_path):
+    paths = [f"/{name}" for name in combinations([*"'\"\\ $", "(ran)", ";ran #"], 3)]
+    output = run_script(shell, rf"printf '%s\n' {' '.join(map(openssh.quote, paths))}", tmp_path)
+    assert output.splitlines() == paths

@@ -1,5 +1,6 @@
 """Lines that fit a terminal."""
 
+from kcli.text.shell_commands import line
 from kcli.text.wrapping import wrap_command, wrap_notice, wrap_sentence
 
 
@@ -29,3 +30,27 @@ def test_a_notice_breaks_between_words_and_its_command_can_still_be_pasted():
         "    --bootstrap-server localhost:9092",
         row,
     ]
+
+
+def test_a_name_that_looks_like_a_command_is_not_set_apart_as_one():
+    group = "x: kcli $(reboot)"
+    notice = f"Group {group} is active. To see its members: {line(['groups', 'describe', group])}"
+    assert wrap_notice(notice, 40) == notice
+
+
+def test_a_name_with_a_final_period_does_not_turn_a_command_into_a_sentence():
+    notice = f"To skip them: {line(['groups', 'reset', 'reboot', '--topic', 'orders.'])}"
+    assert wrap_notice(notice, 32).splitlines() == [
+        "To skip them:",
+        "  kcli groups reset reboot \\",
+        '    --topic "orders."',
+    ]
+
+
+def test_the_value_of_a_suggested_option_does_not_begin_a_line():
+    notice = "To name these: --operation Read --allow-host reboot"
+    assert wrap_notice(notice, 46).splitlines() == ["To name these:", "  --operation Read --allow-host reboot"]
+
+
+def test_the_path_of_a_suggested_command_does_not_begin_a_line():
+    assert wrap_notice("Move it away: mv /data /data.old", 24).splitlines() == ["Move it away:", "  mv /data /data.old"]

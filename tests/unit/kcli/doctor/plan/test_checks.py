@@ -45,6 +45,13 @@ def findings(check: str, **parts) -> list[str]:
     return [render.format_message(text, finding.facts) for text, finding in texts]
 
 
+def test_an_advertised_host_is_quoted_in_the_suggested_rule() -> None:
+    cluster = ONE._replace(brokers=(ONE.brokers[0]._replace(host="${HOST}"),))
+    away = {1: ConnectionProblem(NO_NAME, "unknown host")}
+    _, advice = findings("names", addresses=HERE, cluster=cluster, contact_problems=away)
+    assert advice.endswith("--connect-to '${HOST}:9092=localhost:29092'")
+
+
 def test_unresolvable_advertised_host_suggests_the_working_address() -> None:
     away = {1: ConnectionProblem(NO_NAME, "unknown host")}
     assert findings("names", addresses=HERE, cluster=ONE, contact_problems=away) == [
