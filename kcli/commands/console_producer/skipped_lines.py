@@ -8,6 +8,7 @@ from typing import IO
 from kcli.report import printable
 
 MAX_SHOWN = 10  # on a terminal
+MAX_SHOWN_CHARACTERS = 300  # of a reason, which may quote the whole line
 
 
 class SkippedLines:
@@ -22,12 +23,12 @@ class SkippedLines:
 
     def add(self, number: int, reason: str) -> None:
         self.count += 1
-        has_number = str(number) in re.findall(r"(?:^Line|on line number) (\d+)", reason)
-        message = f"{reason} (skipped)" if has_number else f"Line {number}: {reason} (skipped)"
+        message = _message(number, reason)
         if not self._is_terminal:
             self._warn(message)
         elif self.count <= MAX_SHOWN:
-            self._warn(message)
+            is_long = len(reason) > MAX_SHOWN_CHARACTERS
+            self._warn(_message(number, f"{reason[:MAX_SHOWN_CHARACTERS]}...") if is_long else message)
             self._shown.append(message)
         else:
             self._save(message)
@@ -57,6 +58,11 @@ class SkippedLines:
             with suppress(OSError):  # it only repeats the error of a write, since each line is written at once
                 self._file.close()
         self._file = None
+
+
+def _message(number: int, reason: str) -> str:
+    has_number = str(number) in re.findall(r"(?:^Line|on line number) (\d+)", reason)
+    return f"{reason} (skipped)" if has_number else f"Line {number}: {reason} (skipped)"
 
 
 def _new_file() -> IO[str]:

@@ -34,3 +34,11 @@ def test_a_file_that_cannot_be_written_is_reported_once(tmp_path, monkeypatch):
     problem, summary = skip_on_terminal(30, tmp_path / "missing", monkeypatch)[10:]
     assert problem.startswith("Cannot list the further skipped lines in a file: No such file or directory\n")
     assert summary == "30 lines were skipped."
+
+
+def test_only_a_terminal_shortens_a_long_line_and_it_keeps_the_number():
+    reason = f"No header key separator found in pair '{'x' * 500_000}' on line number 7"
+    shown = []
+    SkippedLines(shown.append, is_terminal=True).add(7, reason)
+    SkippedLines(shown.append, is_terminal=False).add(7, reason)
+    assert shown == [f"Line 7: {reason[:300]}... (skipped)", f"{reason} (skipped)"]
