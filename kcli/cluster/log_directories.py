@@ -154,7 +154,7 @@ def format_new_directories(configs: Mapping[str, str], node: str, node_id: int) 
             f"{unformatted[0]} is not formatted, and a log directory that node {node_id} had is missing. Is its disk"
             " mounted?",
             "If its records are permanently lost: kcli storage format --ignore-formatted -t "
-            f"{quoted(formatted[0].cluster_id)} -c {quoted(os.path.join(node, CONFIGS))}",
+            f"{quoted(formatted[0].cluster_id or 'CLUSTER_ID')} -c {quoted(os.path.join(node, CONFIGS))}",
         )
     for path in unformatted:
         with writing(path):

@@ -142,7 +142,7 @@ def _outlines(partition: TopicPartition, data: bytes | BrokerError, offsets: ran
         raise data
     outlines = list[RecordOutline]()
     end = offsets.start
-    for head, batch_data in split_batches(memoryview(data)):
+    for head, batch_data in split_batches(memoryview(data), str(partition)):
         if head.base_offset >= offsets.stop:
             return outlines, offsets.stop
         batch = FetchedBatch(*partition, head, batch_data, offsets.start)

@@ -112,7 +112,10 @@ class LatencyRun:
         while not records:
             remaining_ms = deadline - reader_network.now_ms()
             if remaining_ms <= 0:
-                raise Failure("poll() timed out before finding a result (timeout:[60000ms])")
+                raise Failure(
+                    "poll() timed out before finding a result (timeout:[60000ms])",
+                    "The record was sent, but was not consumed. Check that the topic's replicas are in sync.",
+                )
             batches, _ = fetcher.poll(remaining_ms)
             records = [record for batch in batches for record in batch.records()]
         latency_ns = time.monotonic_ns() - start_ns

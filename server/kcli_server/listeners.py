@@ -28,10 +28,12 @@ class CannotListen(OSError):
 
 
 class Listeners:
-    """The listeners of a node.
+    """Opens a node's ports, and gives each new connection the service that handles its requests.
 
-    `serves` has the kinds that are open: apis.BROKER, apis.CONTROLLER. Controllers must talk to each other before a
-    node can be ready, so their listeners open first. `intercept` may replace the service of a broker's client.
+    The controller listeners open before the broker listeners, because a node is not ready without a quorum.
+
+    serves     which of the two kinds accept connections now: apis.CONTROLLER, apis.BROKER
+    intercept  a hook that may give a client of a broker listener another service, for example to inject faults
     """
 
     def __init__(

@@ -38,13 +38,13 @@ class Corrupt(Failure):
     """A batch that is corrupt, or has an unknown format."""
 
 
-def split_batches(data: memoryview) -> Iterator[tuple[Header, memoryview]]:
+def split_batches(data: memoryview, partition_name: str = "a partition") -> Iterator[tuple[Header, memoryview]]:
     """Yield each complete batch of a response; brokers may truncate the last batch. Only the length is checked."""
     try:
         for position, header in batch.headers(data):
             yield header, data[position : position + header.size]
     except Rejected as error:
-        raise Corrupt("A record batch has an impossible length") from error
+        raise Corrupt(f"A record batch of {partition_name} has an impossible length") from error
 
 
 def decompress_records(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) -> bytes:
@@ -63,7 +63,7 @@ class OldMessageFormat(Exception):
     """The data contains messages from before Kafka 0.11: `message_sets` reads them."""
 
 
-def last_header(data: memoryview) -> Header | None:
+def last_header(data: memoryview, topic: str = "", partition: int = 0) -> Header | None:
     """The header of the last complete batch of a response; None if there is none. Raises OldMessageFormat, Corrupt."""
     position = 0
     size = len(data)
@@ -74,7 +74,8 @@ def last_header(data: memoryview) -> Header | None:
         if magic < MAGIC:
             raise OldMessageFormat
         if length < MIN_BATCH_LENGTH:
-            raise Corrupt(f"A record batch has an impossible length, {length}")
+            partition_name = f"{topic}-{partition}" if topic else "a partition"
+            raise Corrupt(f"A record batch of {partition_name} has an impossible length, {length}")
         batch_end = position + LENGTH_END + length
         if batch_end > size:
             break

@@ -152,7 +152,7 @@ def _compare(
             for partition, result in results.items():
                 if isinstance(result, BrokerError):
                     raise Failure(f"{partition} on broker {broker}: {result.message}", result.advice)
-                pieces[partition].append(_batches(broker, result))
+                pieces[partition].append(_batches(partition, broker, result))
         wait_ms = 0  # only the first chunk waits for new records
         for partition, replica_batches in pieces.items():
             comparison = plan.compare(partition, replica_batches)
@@ -161,8 +161,8 @@ def _compare(
             yield from comparison.differences
 
 
-def _batches(broker: int, data: ReplicaData) -> ReplicaBatches:
-    headers = (header for header, _ in decoding.split_batches(memoryview(data.data)))
+def _batches(partition: TopicPartition, broker: int, data: ReplicaData) -> ReplicaBatches:
+    headers = (header for header, _ in decoding.split_batches(memoryview(data.data), f"{partition} on broker {broker}"))
     batches = (BatchSummary(header.next_offset - 1, header.next_offset, header.crc) for header in headers)
     return ReplicaBatches(broker, data.high_watermark, tuple(batches))
 

@@ -83,10 +83,10 @@ class MatchSearch:
 
 
 class _Piece:
-    """The records that match a search in one offset range of a partition.
+    """Collects the matches of a search in one offset range of a partition.
 
-    Only the first `needed` matches in search direction are kept; the offsets beyond the last kept match count as
-    unread.
+    It keeps at most `needed` matches: the oldest ones, or the newest if the search runs backwards. Once it is full, the
+    rest of the range counts as unread, so that the next page of results begins there.
     """
 
     def __init__(self, offsets: OffsetRange, needed: int, *, backwards: bool) -> None:

@@ -80,10 +80,12 @@ class LatestRecords:
         self.marks = self._table.only_numbered(self.marks)
 
     def marks_of_earlier(self, lists: Iterable[tuple[Keys, bytes]]) -> bytes:
-        """Return one byte per record of the log's clean section, which is 0 if compaction should drop the record.
+        """Decide which records of the log's clean section survive: those whose key is not in the dirty section.
 
-        A record is dropped if its key occurs again in the dirty section. `lists` has (keys, marks) pairs, as for `add`.
-        Call `update_marks` first.
+        Call this after `update_marks`, which completes the dirty section.
+
+        lists    the records of the clean section, in pieces; each has their keys and their marks so far, as for `add`
+        returns  their new marks: one byte for each record, which is 0 if compaction drops it
         """
         updated, marks = bytearray(), bytearray()
         keys: list[bytes | None] = []

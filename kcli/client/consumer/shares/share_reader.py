@@ -340,7 +340,7 @@ class ShareReader:
             delivery_counts |= dict.fromkeys(
                 range(acquired_range.first_offset, acquired_range.last_offset + 1), acquired_range.delivery_count
             )
-        for head, data in split_batches(memoryview(partition_data.records)):  # type: ignore[arg-type]  # lists of buffers are only sent
+        for head, data in split_batches(memoryview(partition_data.records), str(partition)):  # type: ignore[arg-type]  # lists of buffers are only sent
             if head.is_control:
                 continue
             fetched_batch = FetchedBatch(*partition, head, data, head.base_offset)

@@ -128,8 +128,11 @@ def _node(file: File, configs: Mapping[str, str], notes: list[str]) -> _Node:
     """Return the node that a properties file configures. Raises Failure if an inventory cannot express that node."""
     node_id = configs.get("node.id") or configs.get("broker.id") or ""
     if not (node_id.isascii() and node_id.isdigit()):
+        problem = (
+            f"the node id '{node_id}', which is not a number of 0 or more" if node_id else "no node.id or broker.id"
+        )
         raise Failure(
-            f"{file.path} has no node.id or broker.id{f', but {node_id}' if node_id else ''}.",
+            f"{file.path} has {problem}.",
             "If the id was generated, copy it into the file from meta.properties in the node's log.dirs.",
         )
     if configs.get("metadata.log.dir", "") not in ("", configs.get("log.dirs", "").partition(",")[0]):

@@ -213,8 +213,11 @@ def test_split_batches_omits_a_truncated_last_batch() -> None:
 
 @pytest.mark.parametrize("length", [-1, 0, 48])
 def test_impossible_batch_length_raises_corrupt(length: int) -> None:
-    with pytest.raises(Corrupt, match="impossible length"):
-        list(decoding.split_batches(memoryview(struct.pack(">qi", 0, length) + bytes(61))))
+    data = memoryview(struct.pack(">qiib", 0, length, 0, 2) + bytes(61))
+    with pytest.raises(Corrupt, match="A record batch of orders-1 has an impossible length"):
+        list(decoding.split_batches(data, "orders-1"))
+    with pytest.raises(Corrupt, match="A record batch of orders-1 has an impossible length"):
+        decoding.last_header(data, "orders", 1)
 
 
 def test_message_format_v1_is_reported_as_corrupt() -> None:
