@@ -2,18 +2,22 @@
 
 Broker 1 is the faulty one, and has no replicas. Broker 2 is the first leader and coordinator, and broker 3 its
 successor. A job handles some records before a change and some after it; each must arrive once, and in order.
+After each of these two recoveries, the brokers that the job does not need hang, and must not delay it.
 
-Three limits are left out:
+Four limits are left out:
 
 - With acks=0, the leader does not fail or move, since nothing tells the producer of a loss.
 - A consumer's leader is not cut off from the controller, since its empty responses look like those of an idle topic.
 - A member has committed before its topic is recreated. A commit has no topic id, so it would apply to the new topic.
+- A former leader does not hang, nor does a broker through which the client has entered the cluster. These stay
+  connected, and get Metadata requests.
 """
 
 import asyncio
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from random import Random
 from typing import Any, NamedTuple
 
@@ -31,7 +35,7 @@ from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages import alter_partition_reassignments as reassignments
-from kcli_protocol.messages import create_topics, delete_topics, produce
+from kcli_protocol.messages import create_partitions, create_topics, delete_topics, produce
 from kcli_protocol.messages import incremental_alter_configs as alter_configs
 from kcli_protocol.messages.metadata import MetadataRequest
 from kcli_protocol.records import batch, body
@@ -46,6 +50,8 @@ from tests.sim.turns import Turns
 TOPIC, GROUP = "t", "g"
 GROUP_RESOURCE = 32
 PATIENCE_MS = 100_000  # a silent broker can cost a request timeout for each of its connections
+UNDELAYED_MS = 3_000  # a few requests can each wait behind a fetch
+LATE_TOPIC_S = 3  # long enough for a client to connect to all brokers, and to compare their metadata
 PROPERTIES = {
     "offsets.topic.num.partitions": "1",
     "transaction.state.log.num.partitions": "1",
@@ -63,7 +69,7 @@ JOBS = {
     "group": ("__consumer_offsets",),
     "share group": ("__consumer_offsets", "__share_group_state"),
 }
-FAULTS = ("none", "cut off", "stale", "errors", "hangs up", "no metadata")
+FAULTS = ("none", "cut off", "stale", "errors", "hangs up", "no metadata", "late topic")
 CHANGES = ("none", "move", "crash", "power cut", "recreation")
 QUESTIONS = (ApiKey.METADATA, ApiKey.INIT_PRODUCER_ID, ApiKey.FIND_COORDINATOR)
 
@@ -92,22 +98,27 @@ class World:
         self.responses = Counter[tuple[str, int]]()  # by broker and API
         self.expected: list[bytes] = []
         self._value_count = 0
+        self._needed_brokers = {"node2"}
         self._topics = (TOPIC, *JOBS[plot.job])
 
     async def start(self) -> None:
         await self.nodes.up()
-        await self._create(*self._topics)
+        is_late = self.plot.fault == "late topic"
+        await self._create(*(JOBS[self.plot.job] if is_late else self._topics))
+        if is_late:
+            self._creation = asyncio.create_task(self._create(TOPIC, delay_s=LATE_TOPIC_S))
         earliest = alter_configs.AlterableConfig("share.auto.offset.reset", 0, "earliest")
         resource = alter_configs.AlterConfigsResource(GROUP_RESOURCE, GROUP, [earliest])
         await self._call(ApiKey.INCREMENTAL_ALTER_CONFIGS, alter_configs.IncrementalAlterConfigsRequest([resource]))
         self._first_metadata = await self._call(ApiKey.METADATA, MetadataRequest(None))
         if self.plot.fault == "cut off":
-            self._cut_off("node1")
+            self.cut_off("node1")
 
     async def run_client(self, work: Callable[[SimNetwork], None], configs: dict[str, str]) -> None:
         connection = Connection(tuple((f"node{node}", PORT) for node in self.plot.bootstrap), configs)
         host: Any = AlteredHost(self.nodes.network.host("kcli"), self.alter)
         network = SimNetwork(self.turns, host, connection, self.rng, notice=self.notices.append)
+        self._network = network
 
         def connect_and_work() -> None:
             with network:
@@ -116,9 +127,9 @@ class World:
 
         await self.turns.run(connect_and_work)
 
-    async def play(self) -> None:
+    async def play(self, configs: dict[str, str] | None = None) -> None:
         await self.start()
-        configs = {"metadata.max.age.ms": self.rng.choice(["100", "300000"])}
+        configs = configs or {"metadata.max.age.ms": self.rng.choice(["100", "300000"])}
         consumers = {"consume": self._consume, "group": self._consume_in_group, "share group": self._share}
         await self.run_client(consumers.get(self.plot.job, self._produce), configs)
         await asyncio.sleep(1)
@@ -130,6 +141,8 @@ class World:
     def alter(self, broker: str, key: int, request: Any, response: Any) -> Any:
         """Return what the client gets in place of a response; None closes the connection."""
         self.responses[broker, key] += 1
+        if key == ApiKey.API_VERSIONS and not self._network.connection_count:
+            self._needed_brokers.add(broker)
         if broker != "node1" or key not in QUESTIONS:
             return response
         match self.plot.fault, key:
@@ -161,7 +174,7 @@ class World:
             case "crash" | "power cut":
                 self.nodes.crash(2, power=self.plot.change == "power cut")
             case "leader cut off":
-                self._cut_off("node2")
+                self.cut_off("node2")
                 await asyncio.sleep(6)  # it is fenced, and does not know that
             case "recreation":
                 deletion = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState(TOPIC)], timeout_ms=5000)
@@ -170,7 +183,13 @@ class World:
                 self.expected.clear()
         await asyncio.sleep(self.rng.uniform(0.1, 1))
 
-    def _cut_off(self, broker: str) -> None:
+    async def add_partition(self) -> None:
+        topic = create_partitions.CreatePartitionsTopic(
+            TOPIC, 2, [create_partitions.CreatePartitionsAssignment([2, 3])]
+        )
+        await self._call(ApiKey.CREATE_PARTITIONS, create_partitions.CreatePartitionsRequest([topic], 5000), node=2)
+
+    def cut_off(self, broker: str) -> None:
         self.nodes.network.cut(broker, "node0")
         self.nodes.network.cut("node0", broker)
 
@@ -191,7 +210,8 @@ class World:
         client.use_newest(key)
         return await client.call(key, request)
 
-    async def _create(self, *names: str) -> None:
+    async def _create(self, *names: str, delay_s: float = 0) -> None:
+        await asyncio.sleep(delay_s)
         replicas = [create_topics.CreatableReplicaAssignment(0, [2, 3])]
         topics = [create_topics.CreatableTopic(name, -1, -1, replicas) for name in names]
         response = await self._call(ApiKey.CREATE_TOPICS, create_topics.CreateTopicsRequest(topics, 5000))
@@ -208,6 +228,8 @@ class World:
     async def append(self, values: list[bytes]) -> None:
         """Write to the topic as another client, as soon as it has a leader."""
         records = build([batch.Record(index, BIRTH_MS, None, value, ()) for index, value in enumerate(values)])
+        if self.plot.fault == "late topic":
+            await self._creation
         while True:
             topic = self.nodes[3].broker.image.topics[TOPIC]
             leader = topic.partitions[0].leader
@@ -237,9 +259,12 @@ class World:
                 transactions.producer.send(TOPIC, None, value)
             transactions.finish()
 
+        poll = partial(transactions.producer.poll, 100)
         send()
+        self._repeat_without_bystanders(network, send, poll)
         self.turns.wait(self.change)
         send()
+        self._repeat_without_bystanders(network, send, poll)
         network.wait_until_read()
 
     def _read_around_change(self, network: SimNetwork, poll: Callable[[], list[bytes | None]]) -> None:
@@ -253,11 +278,35 @@ class World:
             self.turns.wait(lambda: writing)
             assert received == values, f"the consumer got {received} instead of {values}"
 
+        def poll_without_records() -> None:
+            assert not poll(), "records were delivered again"
+
         read()
+        self._repeat_without_bystanders(network, read, poll_without_records)
         if (self.plot.job, self.plot.change) == ("group", "recreation"):
             self._poll_until_response(network, poll, "node2", ApiKey.OFFSET_COMMIT)
         self.turns.wait(self.change)
         read()
+        self._repeat_without_bystanders(network, read, poll_without_records)
+
+    def _repeat_without_bystanders(
+        self, network: SimNetwork, handle_records: Callable[[], None], poll: Callable[[], object]
+    ) -> None:
+        """Let the unneeded brokers hang. The job must get new metadata, as for a rebalance, and handle more records."""
+        self._needed_brokers.add(f"node{self.nodes[3].broker.image.topics[TOPIC].partitions[0].leader}")
+        bystanders = sorted({"node1", "node2", "node3"} - self._needed_brokers)
+        if not bystanders:
+            return
+        for broker in bystanders:
+            self.nodes.network.cut(broker, "kcli")
+        start_ms = network.now_ms()
+        network.refresh_metadata(is_in_doubt=False)
+        while network.metadata_at <= start_ms and network.now_ms() < start_ms + UNDELAYED_MS:
+            poll()
+        handle_records()
+        assert network.now_ms() < start_ms + UNDELAYED_MS, f"the job waits for one of {bystanders}"
+        for broker in bystanders:
+            self.nodes.network.mend(broker, "kcli")
 
     def _poll_until_response(self, network: SimNetwork, poll: Callable[[], object], broker: str, key: int) -> None:
         deadline_ms = network.now_ms() + PATIENCE_MS

@@ -4,7 +4,9 @@ from random import Random
 
 import pytest
 
-from kcli.client.pipeline.client_configs import ProducerConfig
+from kcli.client.consumer.fetcher import Fetcher
+from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
+from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
 from kcli_protocol.api_keys import ApiKey
 from tests.sim.faulty_broker_world import TOPIC, Plot, World, run
 from tests.support.thorough import seeds
@@ -26,6 +28,41 @@ from tests.support.thorough import seeds
 )
 def test_a_job_succeeds_although_its_bootstrap_server_is_faulty(plot):
     run(1, plot)
+
+
+@pytest.mark.parametrize("job", ["produce", "group"])
+def test_a_job_does_not_depend_on_the_brokers_that_it_has_asked_for_a_missing_topic(job):
+    world = run(1, Plot(job, "late topic", "none", bootstrap=(2,)))
+    assert world.responses["node1", ApiKey.METADATA]
+
+
+async def test_a_consumer_with_an_extra_connection_leaves_a_leader_that_is_cut_off():
+    world = World(Plot("consume", "late topic", "leader cut off", bootstrap=(2,)), Random(1))
+    await world.play({"metadata.max.age.ms": "5250"})
+
+
+async def test_a_consumer_finds_a_new_partition_although_its_extra_brokers_are_cut_off():
+    world = World(Plot("consume", "late topic", "none", bootstrap=(2,)), Random(1))
+    await world.start()
+
+    def consume(network):
+        fetcher = Fetcher(network, FetchConfig())
+        subscription = Subscription(network, fetcher, TopicSelection((TOPIC,)), lambda new: dict.fromkeys(new, 0))
+
+        def partitions_after(duration_ms):
+            end_ms = network.now_ms() + duration_ms
+            while network.now_ms() < end_ms:
+                subscription.discover()
+                fetcher.poll(100)
+            return sorted(partition for _, partition in fetcher.positions)
+
+        assert partitions_after(5000) == [0]
+        world.cut_off("node1")
+        world.cut_off("node3")
+        world.turns.wait(world.add_partition)
+        assert partitions_after(3500) == [0, 1]
+
+    await world.run_client(consume, {"metadata.max.age.ms": "2250"})
 
 
 # 33: a connection is closed while further responses are read. 91: a cut-off broker responds with NOT_CONTROLLER.
