@@ -13,6 +13,8 @@ from kcli_protocol.records.build import build
 from tests.support.sample_data.memory_schemas import MemorySchemas
 
 AVRO_42 = b"\0\0\0\0\1\x54"
+UUID_LIKE_A_FRAME = bytes.fromhex("0071c3e2a9d84f0b9c1d5e6f708192a3")
+DENIED = RegistryError(403, 403, "Forbidden")
 DOWN = RegistryUnreachable("It is down")
 
 
@@ -27,10 +29,10 @@ def search_for_42(schemas, *, is_strict=True, **options):
     return Search(record_filter(texts=["42"]), RecordDecoder(lambda: schemas), is_strict=is_strict, **options)
 
 
-def run(search, *values, key=None):
+def run(search, *values, key=None, topic="t"):
     """Search a batch. Return the offsets of the matches, the offset at which the search ended, and why."""
     data = build([Record(0, 0, key, value) for value in values])
-    batch = FetchedBatch("t", 0, header(data), memoryview(data), 0)
+    batch = FetchedBatch(topic, 0, header(data), memoryview(data), 0)
     matching, undecided = search.filter.search(batch)
     return [record.offset for record in matching], batch.end, undecided
 
@@ -61,6 +63,40 @@ def test_a_match_in_the_decoded_key_needs_no_schema_for_the_value(schemas):
 
 def test_unknown_schemas_and_corrupt_values_end_no_search(schemas):
     assert run(search_for_42(schemas), b"\0\0\0\0\x63\x54", AVRO_42[:-1], AVRO_42) == ([2], 3, None)
+
+
+@pytest.mark.parametrize("unknown_id_status", [403, 404])
+def test_a_binary_key_that_begins_like_a_schema_id_ends_no_search(schemas, unknown_id_status):
+    decoder = RecordDecoder(lambda: schemas)
+    search = Search(record_filter(texts=["42"]), decoder, is_strict=True)
+    run(search, AVRO_42)
+    schemas.failure = RegistryError(unknown_id_status, unknown_id_status, "No")
+    assert run(search, b"7", AVRO_42, key=UUID_LIKE_A_FRAME) == ([1], 2, None)
+    (problem,) = decoder.problems()
+    assert "key" in problem
+
+
+@pytest.mark.parametrize("conditions", [{"texts": ["42"]}, {"key": "42"}])
+@pytest.mark.parametrize(
+    ("earlier_key", "its_topic", "ends"), [(b"\xff\1", "t", False), (b"\xff\1", "other", True), (b"text", "t", True)]
+)
+def test_a_denied_key_schema_ends_a_search_unless_its_topic_has_binary_keys(
+    schemas, conditions, earlier_key, its_topic, ends
+):
+    schemas.failure = DENIED
+    search = Search(record_filter(**conditions), RecordDecoder(lambda: schemas), is_strict=True)
+    run(search, b"7", key=earlier_key, topic=its_topic)
+    _, _, undecided = run(search, b"7", key=AVRO_42)
+    assert (undecided is not None) == ends
+
+
+@pytest.mark.parametrize(
+    ("failure", "key", "value"), [(DENIED, b"\xff\1", UUID_LIKE_A_FRAME), (DOWN, UUID_LIKE_A_FRAME, b"7")]
+)
+def test_binary_keys_excuse_neither_a_denied_value_schema_nor_an_outage(schemas, failure, key, value):
+    schemas.failure = failure
+    _, end, undecided = run(search_for_42(schemas), value, key=key)
+    assert (end, undecided is not None) == (0, True)
 
 
 def test_a_search_that_only_reads_continues_and_warns_once(schemas):
