@@ -27,7 +27,7 @@ from tests.sim.turns import Turns
 STATIC = {"group.instance.id": "one"}
 WAITING = (
     "The group g is waiting for an open transaction that has committed offsets for it.\n"
-    "The wait ends at the transaction's timeout at the latest. "
+    "Kafka aborts a transaction soon after its timeout. "
     "From Kafka 3.0, look for the state Ongoing in: kcli transactions list"
 )
 manners = pytest.mark.parametrize("manner", MANNERS[1:], ids=["range", "cooperative", "consumer"])

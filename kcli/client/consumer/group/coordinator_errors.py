@@ -22,7 +22,7 @@ def coordinator_message(error: int, message: str | None) -> str | None:
 def pending_offsets(group: str) -> Failure:
     return Failure(
         f"The group {group} is waiting for an open transaction that has committed offsets for it.",
-        "The wait ends at the transaction's timeout at the latest. From Kafka 3.0, look for the state Ongoing in:",
+        "Kafka aborts a transaction soon after its timeout. From Kafka 3.0, look for the state Ongoing in:",
         command=("transactions", "list"),
     )
 
