@@ -178,7 +178,7 @@ async def test_a_slow_coordinator_is_not_left():
     assert (story.failed, story.notices) == ([], [])
 
 
-async def test_a_fenced_leader_without_a_successor_does_not_get_a_record_twice():
+async def test_a_record_that_its_only_replica_reads_before_learning_of_its_fencing_is_not_repeated():
     story = Story()
     await story.start([[1]], bootstrap="node2", acks="1")
     await story.produce(b"before", [0])
@@ -195,6 +195,38 @@ async def test_a_fenced_leader_without_a_successor_does_not_get_a_record_twice()
     await story.close()
     await asyncio.sleep(FENCING_S)
     assert (story.stored_counts(), story.failed, story.producer.repeated_count) == ([2], [], 0)
+
+
+async def test_a_record_that_its_only_replica_reads_after_learning_of_its_fencing_is_repeated_but_stored_once():
+    story = Story()
+    await story.start([[1]], bootstrap="node2", acks="1")
+    await story.produce(b"before", [0])
+    story.isolate(1)
+
+    def reach_controller():
+        story.nodes.network.mend()
+        story.nodes.network.cut("producer", "node1")
+
+    asyncio.get_running_loop().call_later(2 * FENCING_S, reach_controller)
+    asyncio.get_running_loop().call_later(2 * FENCING_S + 0.3, story.nodes.network.mend)
+    await story.produce(b"after", [0])
+    await story.close()
+    await asyncio.sleep(FENCING_S)
+    assert (story.stored_counts(), story.failed, story.producer.repeated_count) == ([2], [], 1)
+
+
+@pytest.mark.parametrize("slow_leader", ["node1", "node2"])
+async def test_without_acks_every_leader_has_its_records_at_the_exit(slow_leader):
+    story = Story()
+    await story.start([[1], [2]], acks="0")
+    await story.produce(b"before", [0, 1])
+    story.nodes.network.cut("producer", slow_leader)
+    asyncio.get_running_loop().call_later(1, story.nodes.network.mend)
+    await story.produce(b"last", [0, 1])
+    await story.run(story.network.wait_until_read)
+    counts_at_exit = story.stored_counts()
+    await story.close()
+    assert (counts_at_exit, story.notices) == ([2, 2], [])
 
 
 async def test_a_request_without_any_response_is_repeated_after_30_s():

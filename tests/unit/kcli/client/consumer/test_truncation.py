@@ -49,19 +49,19 @@ def test_log_truncation_fails_with_auto_offset_reset_none() -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=100))
-def test_every_surviving_record_is_returned_if_logs_are_truncated_while_responses_are_buffered(seed: int) -> None:
+def test_every_surviving_record_is_returned_once_if_logs_are_truncated_while_responses_are_buffered(seed: int) -> None:
     rng = random.Random(seed)
     with LogCluster({"t": 4}, nodes=4) as cluster, reader(cluster) as consumer:
         filled(cluster)
         consumer.until_known()
         fetcher, network = consumer.fetcher, consumer.network
-        returned = {TopicPartition(*partition): set() for partition in cluster.logs}
+        returned = {TopicPartition(*partition): [] for partition in cluster.logs}
         fetcher.assign(dict.fromkeys(returned, 0))
 
         def poll_slowly() -> None:
             """A poll returns one response. The others arrive while the caller is busy, as a member of a group is."""
             for fetched in fetcher.poll(0)[0]:
-                returned[fetched.topic_partition].update(fetched.values())
+                returned[fetched.topic_partition].extend(fetched.values())
             network.wait_for_responses(10_000)
 
         poll_slowly()
@@ -73,7 +73,9 @@ def test_every_surviving_record_is_returned_if_logs_are_truncated_while_response
         while any(fetcher.position(partition) < log.end for partition, log in cluster.logs.items()):
             poll_slowly()
         for partition, log in cluster.logs.items():
-            assert returned[partition] >= {*log.values()}
+            surviving = log.values()
+            assert [value for value in returned[partition] if value in surviving] == surviving
+            assert len({*returned[partition]}) == len(returned[partition])
 
 
 def read_two_epochs(cluster: LogCluster, consumer) -> None:
