@@ -9,6 +9,7 @@ from kcli.errors import BrokerError, ConfigurationError
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import groups as render
 from kcli.groups.render import overview
+from kcli.groups.state_filter import groups_in_states
 from kcli.presentation import Presentation
 from kcli.report import Report
 
@@ -37,7 +38,8 @@ def list_groups(admin: Admin, request: ListRequest, presentation: Presentation) 
         groups = plan.only_consumer_groups(groups)
     else:
         groups = plan.filter_by_type(groups, "share" if share else "streams" if streams else group_type, protocol)
-    groups = tuple(group for group in groups if requested_states is None or group.state in requested_states)
+    if requested_states is not None:
+        groups = groups_in_states(admin, groups, requested_states, failed)
     # Kafka's table has no states.
     if presentation.is_terminal_view or state is not None:
         text = overview.listing(groups, is_filtered=any(request))
