@@ -15,7 +15,7 @@ from kcli.commands.manifest.plan.update import Update
 from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError, few_of
 from kcli.files import atomic_writes, yaml_edits, yaml_values
 from kcli.manifests import files, kinds, yaml_nodes
-from kcli.manifests.cluster_state import read_state, read_state_and_omissions
+from kcli.manifests.cluster_state import read_state_and_omissions
 from kcli.manifests.configs_catalog import catalog
 from kcli.manifests.kinds import SCOPE_KEYS
 from kcli.manifests.kinds.features import ALL_FEATURES
@@ -116,7 +116,7 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
         error.advice = "--explain shows the missing ACL. Use --topic, --user or --group for a partial export."
         raise
     state = {key: fields for key, fields in state.items() if key in named or kinds.is_managed(scope, key)}
-    notes = [f"Not exported: {line}." for line in omitted]
+    notes = _omission_notes(omitted)
     topics = {name: fields for (section, name), fields in state.items() if section == TOPICS}
     if any(fields[REPLICAS] == UNKNOWN_REPLICAS for fields in topics.values()):
         notes.append("Not exported: replication factors, which this cluster does not report.")
@@ -129,6 +129,10 @@ def _read(admin: Admin, scope: Scope) -> tuple[State, list[str]]:
     if patterns and (missed := _matched_only_as_expression(patterns, [topic.name for topic in admin.list_topics()])):
         notes.append(f"Not exported: {few_of(missed)}. Patterns are not regexes: * is the only wildcard.")
     return state, notes
+
+
+def _omission_notes(omitted: Sequence[str]) -> list[str]:
+    return [f"Not exported: {line}." for line in omitted]
 
 
 def _matched_only_as_expression(patterns: Sequence[str], topics: Sequence[str]) -> list[str]:
@@ -155,7 +159,10 @@ def _update(admin: Admin, path: str) -> Report:
         written = yaml_values.read_yaml(text)
     except yaml_values.InvalidYaml as error:
         raise ConfigurationError(f"{path}, line {error.line} cannot be updated: {error}") from error
-    update = Update(manifest, read_state(admin, manifest.resources, manifest.scope), os.environ, catalog().releases)
+    state, omitted = read_state_and_omissions(admin, manifest.resources, manifest.scope or {})
+    for note in _omission_notes(omitted):
+        print_message(note)
+    update = Update(manifest, state, os.environ, catalog().releases)
     document = update.document(written)
     is_changed = document != written
     if is_changed:

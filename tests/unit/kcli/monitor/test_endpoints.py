@@ -19,6 +19,7 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.passwords import User
 from kcli.monitor.poll_loop import PollLoop
 from kcli.server_files import config_manuals
+from tests.support.fake_admin.older_world import OlderWorld
 from tests.support.fake_admin.world import Script, World
 from tests.unit.kcli.monitor.asgi import get
 
@@ -37,20 +38,21 @@ commit "{EVIL}" orders 0 13
 
 
 @pytest.fixture
-def script(tmp_path) -> Script:
+def world() -> World:
+    return World()
+
+
+@pytest.fixture
+def script(tmp_path, world: World) -> Script:
     script = Script(tmp_path)
+    script.world = world
     script(TEXT)
     return script
 
 
 @pytest.fixture
-def world(script: Script) -> World:
-    return script.world
-
-
-@pytest.fixture
-def cluster(world: World) -> MonitoredCluster:
-    return MonitoredCluster("x", Connection((("host1", 9092),), {}), ("--context", "x"), lambda _: world)
+def cluster(script: Script) -> MonitoredCluster:
+    return MonitoredCluster("x", Connection((("host1", 9092),), {}), ("--context", "x"), lambda _: script.world)
 
 
 @pytest.fixture
@@ -270,6 +272,35 @@ def test_overridden_config_shows_the_default_it_would_revert_to() -> None:
     )
     assert (first["name"], first["source"], first["default"]) == ("retention.ms", "this topic", "7200000")
     assert (second["changed"], second["choices"]) == (False, ("true", "false"))
+
+
+@pytest.mark.parametrize(
+    ("brokers", "default", "is_documented"),
+    [
+        ("properties 1 log.retention.hours=24", "86400000", False),
+        ("properties 1 log.retention.hours=24 log.retention.minutes=2", "120000", False),
+        ("properties 1 log.retention.hours=-1", "-1", False),
+        ("mute 1 2", "604800000", True),
+    ],
+)
+def test_default_of_a_topic_config_is_the_brokers_or_else_the_documented_one(
+    fetch, script: Script, brokers, default, is_documented
+) -> None:
+    script(brokers)
+    rows = fetch("/api/settings?kind=topic&name=a.b").data["rows"]
+    assert {row["name"]: (row["default"], row["defaultIsDocumented"]) for row in rows} == {
+        "retention.ms": (default, is_documented),
+        "min.insync.replicas": ("1", False),
+    }
+
+
+@pytest.mark.parametrize("world", [OlderWorld()], ids=["older"])
+def test_a_missing_api_hides_neither_producers_nor_quotas(fetch, script: Script) -> None:
+    script("producer orders 0 7 1 2 5000 12\nproducer orders 1 8 1 2 4000 -")
+    rows = fetch("/api/producers?name=orders").data["rows"]
+    assert [(row["producer"], row["inTransaction"]) for row in rows] == [("7", True), ("8", False)]
+    script("kcli configs --alter --user ann --add-config producer_byte_rate=1000")
+    assert len(fetch("/api/quotas").data["rows"]) == 1
 
 
 def test_each_cluster_has_its_own_data(poll_loop: PollLoop, cluster: MonitoredCluster, tmp_path) -> None:
