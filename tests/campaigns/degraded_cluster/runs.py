@@ -47,9 +47,9 @@ class Run(NamedTuple):
 class Stage:
     """The degraded cluster, and the files of a super user and of an ordinary user."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, site_class=Site):
         self._directory = directory
-        self._site = site = Site(cluster.LAYOUT, directory, cluster.DegradedCluster, CLUSTER_IDS[:1])
+        self._site = site = site_class(cluster.LAYOUT, directory, cluster.DegradedCluster, CLUSTER_IDS[:1])
         self._home = directory / "home"
         for name, text in lines.FILES.items():
             (directory / name).write_text(text)
@@ -134,7 +134,7 @@ class Stage:
         return {key: key[0] == "topic" or value for key, value in facts.items() if PRINCIPAL not in key}
 
     def _expand(self, text):
-        text = self._site.cluster.with_token(text)
+        text = self._site.cluster.with_token(text).replace("{address}", self._site.address)
         meta = self._directory / self._site.cluster.id / f"node{cluster.OBSERVER}" / "meta.properties"
         return text.replace("{observer}", re.search(r"directory\.id=(\S+)", meta.read_text())[1])
 

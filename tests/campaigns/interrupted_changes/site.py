@@ -58,6 +58,10 @@ class Observer:
         """Return the response to a request, or None to close the connection."""
         return forward()
 
+    def on_handshake(self, request, forward):
+        """As `on_request`, for a request that only sets up a connection."""
+        return forward()
+
     def ready_connections(self, pid, poll):
         """Return the connections to serve next. `poll` returns those on which the command has sent something."""
         return poll()
@@ -227,7 +231,8 @@ class _Command:
             def forward(request=request):
                 return self._site.wait(self._forward(connection, request))
 
-            response = forward() if request.is_handshake else self._observer.on_request(request, forward)
+            respond = self._observer.on_handshake if request.is_handshake else self._observer.on_request
+            response = respond(request, forward)
             if response is None or client not in self._connections:
                 self._close(client)
                 return
