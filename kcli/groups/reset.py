@@ -116,7 +116,8 @@ class GroupReset(ABC):
             return self._terminal_view(resets, preview, Report("", data, (*errors, *failures)))
         has_several = request.all_groups or len(self.names) > 1
         table = offset_files.format_csv(resets, with_group=has_several) if request.export else self.table(resets)
-        return Report("".join(map(str, self.notes)) + table, data, failures, failed=bool(errors))
+        text = "".join(map(str, self.notes)) + table
+        return Report(text, data, failures, failed=bool(errors), text_warnings=tuple(errors))
 
     def _terminal_view(self, resets: Resets, preview: Sequence[str], report: Report) -> Report:
         """Add the preview to the report, unless the prompt has shown it, and a line for each changed group."""

@@ -115,3 +115,21 @@ def test_a_value_altered_by_a_spreadsheet_is_rejected_with_the_cause(text: str, 
     with pytest.raises(Failure) as raised:
         offset_files.parse_csv(text, "f", ["g"])
     assert raised.value.advice.startswith(advice)
+
+
+@pytest.mark.parametrize("separator", offset_files.SEPARATORS)
+@pytest.mark.parametrize("text", ['"t",0,5', '"g","t","0","5"', '"topic","partition","offset"\n"t",0,5'])
+def test_fields_may_be_quoted_with_every_separator(text: str, separator: str) -> None:
+    assert offset_files.parse_csv(text.replace(",", separator), "f", ["g"]) == {"g": {ONE: 5}}
+
+
+def test_a_group_id_keeps_its_spaces_only_within_quotes() -> None:
+    plans = offset_files.parse_csv('"g ",t,0,1\n g ,t,0,2\n" g",t,0,3', "f", ["g", "g ", " g"])
+    assert plans == {"g ": {ONE: 1}, "g": {ONE: 2}, " g": {ONE: 3}}
+
+
+@pytest.mark.parametrize("text", ['t,0,"1\n2"', 't;0;"1\n2"', '"t,0,0'])
+def test_an_unclosed_quote_is_rejected_and_not_taken_for_a_header(text: str) -> None:
+    with pytest.raises(Failure, match="line 1: unexpected end of data") as failure:
+        offset_files.parse_csv(text, "f", ["g"])
+    assert failure.value.advice is None
