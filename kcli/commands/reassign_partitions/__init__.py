@@ -47,7 +47,7 @@ MISSING_PLAN: dict[str, str | Hint] = {
 }
 PLAN_AFTER_ACTION = "Omit this option, and write the plan after the action."
 MISSING_TOPIC = "Write the topic after 'generate'."
-WAITING_ADVICE = "Omit this option. To wait, write 'apply' instead of 'execute', or use 'verify --wait' afterwards."
+WAITING_ADVICE = "Omit this option. To wait, use 'reassign apply PLAN' instead, or 'verify --wait' afterwards."
 BROKERS = "bootstrap-server"
 CONTROLLERS = "bootstrap-controller"
 

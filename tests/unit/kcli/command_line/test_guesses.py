@@ -148,7 +148,7 @@ def test_accepting_unofficial_spellings_does_not_alter_valid_command_lines(line,
         ("perf produce orders --linger-ms 5", "linger.ms is a client config: --command-property linger.ms=VALUE"),
         (
             "reassign execute a.json --wait",
-            "Omit this option. To wait, write 'apply' instead of 'execute', or use 'verify --wait' afterwards.",
+            "Omit this option. To wait, use 'reassign apply PLAN' instead, or 'verify --wait' afterwards.",
         ),
         ("consumer-lag", "See kcli lag --help: Show consumer lag."),
         ("leader election preferred", "Did you mean 'leader-election'?"),

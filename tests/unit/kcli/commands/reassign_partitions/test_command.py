@@ -9,7 +9,7 @@ from typing import Any
 import jsonschema
 import pytest
 
-from kcli.errors import BrokerError
+from kcli.errors import BrokerError, Unreachable
 from kcli.reassignments.runs.decisions.cancellations import STILL_RUNNING
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script, World, run
@@ -373,3 +373,31 @@ def test_a_dry_run_of_stop_lists_an_active_run_and_its_moves(script):
     script.world.later(4, lambda: previews.append(script("kcli reassign stop --dry-run")))
     script("kcli reassign apply plan.json --interval 1")
     assert previews[0].splitlines()[:2] == ["Would stop the run ENTRY.", "Would cancel the move of orders-0."]
+
+
+@pytest.mark.parametrize(
+    ("failures", "options", "code"),
+    [
+        ([BrokerError(ErrorCode.REQUEST_TIMED_OUT)], "", 0),
+        ([None, BrokerError(ErrorCode.NOT_CONTROLLER), Unreachable("No broker answers")], "", 0),
+        ([BrokerError(ErrorCode.REQUEST_TIMED_OUT)], "--timeout 0s", 2),
+        ([BrokerError(ErrorCode.REQUEST_TIMED_OUT)] * 2, "--timeout 0s", 1),
+        ([None, BrokerError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)], "", 1),
+        ([Unreachable("No broker answers")], "", 1),
+    ],
+    ids=["first poll", "outage", "last poll", "outage until the timeout", "denial", "wrong address"],
+)
+def test_verify_keeps_waiting_only_after_passing_failures(failures, options, code, script, tmp_path, monkeypatch):
+    world = script.world
+    run(["reassign", "execute", "plan.json"], world, tmp_path)
+    script("lasts 4")
+    remaining_failures = iter(failures)
+
+    def list_or_fail():
+        if failure := next(remaining_failures, None):
+            raise failure
+        return World.list_partition_reassignments(world)
+
+    world.list_partition_reassignments = list_or_fail
+    monkeypatch.setattr("time.sleep", lambda _: None)
+    assert run(["reassign", "verify", "plan.json", "--wait", *options.split()], world, tmp_path)[2] == code
