@@ -11,6 +11,7 @@ from kcli.changes.journal import ChangeEntry, Document, Journal
 from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID
+from kcli.client.model.results import recreation_error
 from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
@@ -156,6 +157,5 @@ def replaced_topics(previous: TopicIds, current: TopicIds | None) -> dict[str, B
         if name not in current:
             errors[name] = BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
         elif previous_id not in (current[name], ZERO_ID):
-            message = f"Topic '{name}' was deleted and recreated in the meantime. The new topic was not changed."
-            errors[name] = BrokerError(ErrorCode.UNKNOWN_TOPIC_ID, message)
+            errors[name] = recreation_error(name)
     return errors

@@ -16,6 +16,7 @@ from kcli.client.admin.broker_connections import ANY, CONTROLLERS, PORTS, advise
 from kcli.client.admin.retries import (
     ELECTION_S,
     FAILOVER_S,
+    FindBrokers,
     FindResults,
     Key,
     RequestKeys,
@@ -200,12 +201,15 @@ class Routing(RetryingRequests):
         return response
 
     def at_leaders(
-        self, partitions: Collection[TopicPartition], send: RequestKeys[TopicPartition, Result]
+        self,
+        partitions: Collection[TopicPartition],
+        send: RequestKeys[TopicPartition, Result],
+        find_leaders: FindBrokers[TopicPartition] | None = None,
     ) -> dict[TopicPartition, Result | BrokerError]:
-        """Send requests to the leader of each partition."""
+        """Send requests to the leader of each partition. `find_leaders` replaces `leaders`, to add a check."""
         return self.request_each(
             partitions,
-            self.leaders,
+            find_leaders or self.leaders,
             send,
             LEADER_ERRORS,
             lambda led: chunks(led, MAX_PARTITIONS),

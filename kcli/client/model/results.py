@@ -37,3 +37,11 @@ def as_broker_error(failure: Failure) -> BrokerError:
     if isinstance(failure, BrokerError):
         return failure
     return BrokerError(ErrorCode.NETWORK_EXCEPTION, failure.message, failure.advice)
+
+
+def recreation_error(topic: str) -> BrokerError:
+    """The result of a change that is not sent, because its topic has got another id."""
+    from kcli_protocol.errors import ErrorCode
+
+    message = f"Topic '{topic}' was deleted and recreated in the meantime. The new topic was not changed."
+    return BrokerError(ErrorCode.UNKNOWN_TOPIC_ID, message)

@@ -96,18 +96,26 @@ def check_last(count: int | None) -> None:
         raise ConfigurationError(f"--last {count} is not a number of records", "Write it as --last 100.")
 
 
-def parse_time(text: str, *, changes: bool = False, offset_option: str | None = None, start: str | None = None) -> int:
+def parse_time(
+    text: str,
+    *,
+    changes: bool = False,
+    offset_option: str | None = None,
+    start: str | None = None,
+    alternative: str = "",
+) -> int:
     """Parse a time, and print notes about it. Raises ConfigurationError.
 
     changes        whether the time decides what is written or deleted, so that a suspicious unit is an error
     offset_option  the option of the command that takes an offset instead
     start          the start of the range as it was typed, if this is its end
+    alternative    further advice for a text that is not a time
     """
     now_ms = wall_clock_ms()
     start_time = timestamps.parse_timestamp(start, now_ms) if start else None
     moment = timestamps.parse_end(text, now_ms, start_time.ms if start_time else 0)
     if moment is None:
-        raise ConfigurationError(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}.")
+        raise ConfigurationError(f"{text} is not a time", f"Write it as {timestamps.EXAMPLES}. {alternative}".rstrip())
     options.check_timestamp(text, moment, changes=changes, offset_option=offset_option)
     return moment.ms
 

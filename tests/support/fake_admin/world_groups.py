@@ -114,7 +114,9 @@ class GroupsWorld:
                 positions[partition] = LogPosition(min(open_at))
         return positions
 
-    def delete_records(self, offsets: Mapping[TopicPartition, int]) -> Mapping[TopicPartition, int | BrokerError]:
+    def delete_records(
+        self, offsets: Mapping[TopicPartition, int], *, ids: Mapping[str, str] = {}
+    ) -> Mapping[TopicPartition, int | BrokerError]:
         self._called("delete_records")
         return {
             partition: self._troubled(partition) or self._cut(partition, before)

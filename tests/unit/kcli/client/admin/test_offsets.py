@@ -281,3 +281,28 @@ def test_read_records_fetches_each_offset_from_the_leader() -> None:
         [(2, 5)],  # a batch that exceeds its share of a response is returned only if it comes first
     ]
     assert (requests[0].max_wait_ms, requests[0].session_epoch) == (0, -1)
+
+
+@pytest.mark.parametrize(("lagging_responses", "result"), [(3, LogPosition(0, -1, 7)), (1000, 3)])
+def test_list_offsets_waits_briefly_and_once_for_a_leader_that_does_not_know_its_partition(lagging_responses, result):
+    time = Hasty()
+    codes = iter([3] * lagging_responses)
+    ends = {TopicPartition("t", 0): -1, TopicPartition("t", 1): -1}
+    with (
+        ScriptedBroker({"ListOffsets": offsets_response(partition_result(0, offset=5))}) as current,
+        ScriptedBroker(
+            {"ListOffsets": lambda _: offsets_response(partition_result(1, next(codes, 0), offset=0))}
+        ) as lagging,
+        ScriptedBroker({"Metadata": lambda _: led_by(current, lagging)}) as first,
+        admin(first, time=time) as kafka,
+    ):
+        for _ in range(2):
+            assert codes_of(kafka.list_offsets(ends)) == {("t", 0): LogPosition(5, -1, 7), ("t", 1): result}
+    assert sum(time.slept) < ELECTION_S + 1
+
+
+def test_list_offsets_does_not_wait_for_a_partition_that_the_metadata_lacks() -> None:
+    time = Hasty()
+    with ScriptedBroker({"Metadata": lambda _: led(broker, 1)}) as broker, admin(broker, time=time) as kafka:
+        assert codes_of(kafka.list_offsets({TopicPartition("t", 1): -1})) == {("t", 1): 3}
+    assert time.slept == []
