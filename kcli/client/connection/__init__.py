@@ -2,7 +2,8 @@
 
 `target` chooses the cluster; `contexts` has the clusters that a user has named, and `marks` their protection;
 `cluster_pin` detects a different cluster at the same address; `broker_wait` waits for a cluster that is starting;
-`properties` reads configs; `routes` has proxies and replaced addresses; `sasl` authenticates.
+`properties` reads configs; `routes` has proxies and replaced addresses; `sasl` authenticates, and warns of what
+`ignored_options` finds.
 """
 
 from collections.abc import Mapping

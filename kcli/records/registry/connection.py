@@ -10,7 +10,7 @@ import ssl
 from collections.abc import Callable, Mapping
 from urllib.parse import unquote, urlsplit
 
-from kcli.client.connection import librdkafka, registry_configs
+from kcli.client.connection import librdkafka, registry_configs, sasl
 from kcli.client.connection.registry_addresses import address_of
 from kcli.client.connection.registry_configs import PREFIX, URL
 from kcli.client.connection.routes import Route
@@ -159,10 +159,15 @@ class RegistryConnection:
             case "SASL_OAUTHBEARER_INHERIT":
                 configs = {**self._client_configs, **self._oauth_configs()}
                 options = self._jaas_options()
-                return lambda: f"Bearer {token_sources.TOKENS.get(configs, options)}"
+                return lambda: self._inherited_oauth_token(configs, options)
             case source:
                 advice = "Choose from STATIC_TOKEN, OAUTHBEARER, SASL_OAUTHBEARER_INHERIT."
                 raise ConfigurationError(f"{BEARER_SOURCE}={source} is not supported", advice)
+
+    def _inherited_oauth_token(self, configs: Mapping[str, str], options: Mapping[str, str]) -> str:
+        token = token_sources.TOKENS.get(configs, options)
+        sasl.warn_of_ignored_options(configs, self._required(librdkafka.JAAS))
+        return f"Bearer {token}"
 
     def _own_oauth_token(self) -> str:
         """Request a token with the registry's TLS configs, which take the place of the brokers' JAAS options."""

@@ -46,7 +46,8 @@ class AuthorizationServer:
         by_secret = form["grant_type"] == "client_credentials" and "client_assertion" not in form
         if by_secret and basic != "Basic " + base64.b64encode(f"{CLIENT}:{SECRET}".encode()).decode():
             return 401, b'{"error": "invalid_client", "error_description": "wrong secret"}'
-        return 200, json.dumps({"access_token": self.token(), "expires_in": self.lasts}).encode()
+        subject = form.get("refresh_token", "ann")  # a refresh token is the name of its user
+        return 200, json.dumps({"access_token": self.token(sub=subject), "expires_in": self.lasts}).encode()
 
 
 @contextmanager

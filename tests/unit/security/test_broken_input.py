@@ -114,7 +114,9 @@ def test_invalid_or_oversized_json_raises_value_error(text: str) -> None:
         web_token.json_object(text)
 
 
-@pytest.mark.parametrize("piece", ["aa", "a{", '""', "a=", "/*", "a ", '\\"', "x;"])
+@pytest.mark.parametrize(
+    "piece", ["aa", "a{", '""', "a=", "/*", "a ", '\\"', "x;", pytest.param("a=/* # ", marks=pytest.mark.long)]
+)
 @pytest.mark.slow
 def test_parsing_jaas_takes_linear_time(piece: str) -> None:
     """A regular expression that backtracks would not finish on this input."""

@@ -1,11 +1,13 @@
 """JAAS entries, in a config and in the file specified in KAFKA_OPTS."""
 
+from itertools import product
 from pathlib import Path
 
 import pytest
 
 from kcli_security import jaas
 from kcli_security.security_error import SecurityError
+from tests.support.server_parts.sasl_logins import authenticate, start_command
 
 FILE = """\
 // of the brokers; "not a quote
@@ -80,3 +82,44 @@ def test_passwords_are_parsed_as_in_java(written: str, password: str) -> None:
         "username": "ann",
         "password": password,
     }
+
+
+@pytest.mark.parametrize(
+    ("template", "warns"),
+    [
+        ("ANN /* ADMIN */;", False),
+        ("/** it's\n ADMIN; **/ ANN/**//*/ ADMIN */;", False),
+        ("ANN; /* ADMIN", False),
+        ("ANN; // ADMIN", False),
+        ("ANN;# ADMIN", False),
+        ("ANN; /* old: */ // ADMIN\n// ADMIN\n", False),
+        ("ANN // ADMIN;\r\n;", False),
+        ("\n// see /*\nANN\n# ADMIN */\n;", False),
+        ('username /* who */ = /* "admin" */ "ann" password=pencil;', False),
+        ("ANN // a note;", False),
+        # A properties file has joined the lines of these entries.
+        ("ANN // ADMIN;", True),
+        ("ANN /* ADMIN;", True),
+        ("// ADMIN ANN;\n", True),
+        ("# a note ANN /* ADMIN */; // ADMIN", True),
+    ],
+)
+def test_credentials_in_a_comment_do_not_reach_the_broker(template: str, warns: bool, monkeypatch, capsys) -> None:
+    start_command(monkeypatch)
+    text = template.replace("ANN", 'username="ann" password="pencil"').replace("ADMIN", 'username="admin" password="x"')
+    request = authenticate({"sasl.mechanism": "PLAIN", "sasl.jaas.config": f"x.PlainLoginModule required {text}"})
+    assert request.endswith(b"\0ann\0pencil")
+    assert ("A comment in the JAAS entry has no end" in capsys.readouterr().err) == warns
+
+
+def test_a_listeners_user_in_a_comment_does_not_exist() -> None:
+    entry = 'x.PlainLoginModule required user_ann="a" /* user_eve="e" */ user_bob="b"; // user_joe="j"'
+    assert jaas.options(entry) == {"user_ann": "a", "user_bob": "b"}
+
+
+@pytest.mark.parametrize(("quote", "characters"), [('"', "/*#; a='"), ("'", '/*#; a="'), ("", "/*#a=")])
+def test_comment_characters_in_a_password_are_kept(quote: str, characters: str) -> None:
+    for length in range(1, 5):
+        for password in map("".join, product(characters, repeat=length)):
+            entry = f"x.PlainLoginModule required password={quote}{password}{quote} username='ann' /* hers */;"
+            assert jaas.options(entry) == {"password": password, "username": "ann"}

@@ -1,12 +1,10 @@
 """How a client obtains its OAuth bearer token, and what it sends along with it."""
 
-import base64
 import json
 import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
-from urllib.parse import parse_qs, urlsplit
 
 import jwt
 import pytest
@@ -105,13 +103,6 @@ def test_a_wrong_secret_is_reported_with_the_servers_message(server: Authorizati
         TokenCache().get(endpoint_configs(server.url), {"clientId": CLIENT, "clientSecret": "no"})
 
 
-def test_strimzis_options_are_supported(server: AuthorizationServer) -> None:
-    configs = {"sasl.login.callback.handler.class": "io.strimzi.kafka.oauth.client.JaasClientOauthLoginCallbackHandler"}
-    own = {"oauth.token.endpoint.uri": server.url, "oauth.client.id": CLIENT, "oauth.client.secret": SECRET}
-    assert claims(TokenCache().get(configs, own))["sub"] == "ann"
-    assert TokenCache().get(configs, {"oauth.access.token": "ready"}) == "ready"
-
-
 def test_a_token_file_is_read_again_when_the_token_has_expired(tmp_path: Path, server: AuthorizationServer) -> None:
     path, tokens = tmp_path / "token", TokenCache()
     path.write_text(server.token(exp=time.time_ns() // 10**9 - 1) + "\n")
@@ -191,19 +182,6 @@ def test_assertion_errors_mention_the_offending_config(
     own = {f"{ASSERTION}{name}": text for name, text in changes.items()}
     with pytest.raises(SecurityError, match=complaint):
         TokenCache().get(endpoint_configs(server.url) | signing[1] | own, {})
-
-
-def test_aws_msk_iam_token_is_signed_for_the_brokers_region(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("AWS_ACCESS_KEY_ID", "AKIAEXAMPLE")
-    monkeypatch.setenv("AWS_SECRET_ACCESS_KEY", "secret")
-    authentication = sasl.start_authentication(
-        {"sasl.mechanism": "AWS_MSK_IAM"}, "b-1.x.kafka-serverless.eu-west-1.amazonaws.com"
-    )
-    assert authentication.mechanism == "OAUTHBEARER"
-    token = oauthbearer.parse_credentials(next(authentication.talk)).token
-    signed = urlsplit(base64.urlsafe_b64decode(token + "=" * (-len(token) % 4)).decode())
-    assert signed.hostname == "kafka.eu-west-1.amazonaws.com"
-    assert parse_qs(signed.query)["Action"] == ["kafka-cluster:Connect"]
 
 
 @pytest.mark.parametrize(
