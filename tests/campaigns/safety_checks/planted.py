@@ -25,6 +25,8 @@ REQUEST_TESTS = "tests/integration/kcli/client/transport/test_request_kinds.py"
 PRUNE_TESTS = "tests/unit/kcli/commands/manifest/test_pruning.py"
 CHANGE_TESTS = "tests/unit/kcli/changes/test_execution.py"
 LOSS_TESTS = "tests/unit/kcli/changes/test_losses.py"
+CONCURRENT_CHANGE_TESTS = "tests/unit/kcli/commands/test_concurrent_changes.py"
+SELECTED_ONLY_TESTS = "tests/unit/kcli/commands/test_selections.py"
 OUTAGE_TESTS = "tests/unit/kcli/brokers/plan/test_outages.py"
 DEMOTION_TESTS = "tests/unit/kcli/reassignments/planner/test_demotion.py"
 EVERY_STATE_TESTS = "tests/campaigns/reassignments/test_every_state.py"
@@ -793,6 +795,46 @@ CHANGES = (
         new="if False",
         harm="records that arrive during the prompt are deleted, too",
         tests=(CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="ends-are-read-after-the-time",
+        file="kcli/groups/lookup.py",
+        old="resets.offsets_at_time(positions, ends)",
+        new="resets.offsets_at_time(positions, list_offsets(admin, partitions, LATEST, errors))",
+        harm="a record that arrives during a deletion or a reset counts as old",
+        tests=(CONCURRENT_CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="groups-share-the-offsets-of-a-time",
+        file="kcli/groups/reset_scenario.py",
+        old="_select(at_time, group_partitions)",
+        new="at_time",
+        harm="a reset to a time gives groups each other's topics",
+        tests=(SELECTED_ONLY_TESTS,),
+    ),
+    GuardBug(
+        name="a-name-hides-an-expression",
+        file="kcli/topics/plan/selection.py",
+        old="not {*chosen} <= named",
+        new="bool(chosen) and not named",
+        harm="topics that an expression matches are deleted without a prompt",
+        tests=(SELECTED_ONLY_TESTS,),
+    ),
+    GuardBug(
+        name="an-election-sends-its-whole-selection",
+        file="kcli/commands/leader_election/plan.py",
+        old="partitions = tuple(preview.changes)",
+        new="partitions = selection or tuple(preview.changes)",
+        harm="an unclean election includes a partition that nobody has confirmed",
+        tests=(SELECTED_ONLY_TESTS,),
+    ),
+    GuardBug(
+        name="a-retry-ignores-topic-ids",
+        file="kcli/client/admin/topics.py",
+        old="return topic.id != ZERO_ID and",
+        new="return False and",
+        harm="a retry deletes a recreated topic, or its records",
+        tests=("tests/unit/kcli/client/admin/test_recreated_topics.py",),
     ),
     GuardBug(
         name="compaction-loses-nothing",
