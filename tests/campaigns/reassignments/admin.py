@@ -44,6 +44,7 @@ class ModelAdmin:
         self.rows_read = 0
         self.hides_rates = False  # as before Kafka 2.5.1
         self.probe_errors = {}  # by broker: what ApiVersions raises, as with a wrong tunnel
+        self.rejected_partitions = set()  # the controller neither reassigns them nor cancels their moves
 
     def __enter__(self):
         return self
@@ -55,7 +56,7 @@ class ModelAdmin:
         return contextlib.nullcontext()
 
     def pause(self, seconds):
-        time.sleep(seconds)  # the maintenance campaign lets the model's time pass instead
+        time.sleep(seconds)  # a ModelClock lets the model's time pass instead
 
     def lists_fenced_brokers(self):
         return True
@@ -138,6 +139,8 @@ class ModelAdmin:
     def _reassign(self, partition, target):
         if partition is None:
             return BrokerError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        if partition.topic_partition in self.rejected_partitions:
+            return BrokerError(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
         if target is None and not partition.is_moving:
             return BrokerError(ErrorCode.NO_REASSIGNMENT_IN_PROGRESS)
         if target is None:

@@ -292,6 +292,12 @@ class ModelCluster:
         for log in partition.futures.values():
             log.disk.written += size
 
+    def finish_copy(self, partition, broker):
+        """Let a new replica catch up ahead of the others."""
+        self._resize(partition.logs[broker], partition.size)
+        partition.isr = (*partition.isr, broker)
+        self._complete(partition)
+
     def _refill(self, seconds):
         for tp, broker in sorted(self.refilling):
             partition = self.partition(tp)

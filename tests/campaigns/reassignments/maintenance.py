@@ -8,9 +8,9 @@ import json
 import math
 from collections import Counter
 from random import Random
-from unittest import mock
 
 from tests.campaigns.reassignments.admin import ModelAdmin
+from tests.campaigns.reassignments.clock import ModelClock
 from tests.campaigns.reassignments.disturbances import Disturbances
 from tests.campaigns.reassignments.layouts import MB, build_cluster, new_partitions
 from tests.campaigns.reassignments.rules import ROUND_S, Rules
@@ -20,7 +20,6 @@ COMMANDS = 5
 MAX_DISK = 0.95
 THROTTLE = 20 * MB
 MAX_COMMAND_S = 3600
-START_NS = 1_800_000_000 * 10**9
 # The chance of each event in a round.
 CHANCES = {"stop": 0.04, "demote": 0.04, "topic": 0.03}
 
@@ -46,15 +45,10 @@ class Maintenance:
         self._was_undisturbed = True  # during the running command
         self._last_errors = []
         self._is_stopped = False
-        self._time_s = 0.0
-        self._deadline_s = 0
+        self._clock = ModelClock(self.cluster, self._pass_round, ROUND_S)
 
     def play(self):
-        with (
-            mock.patch("time.sleep", self._sleep),
-            mock.patch("time.monotonic", self._monotonic),
-            mock.patch("time.time_ns", self._time_ns),
-        ):
+        with self._clock.installed():
             try:
                 for _ in range(COMMANDS):
                     self.rng.choice([self._drain, self._demote, self._end, self._end, self._balance_leaders])()
@@ -125,7 +119,7 @@ class Maintenance:
         line += [] if words[0] == "stop" else ["--interval", str(1000 * ROUND_S)]
         if not self._running:
             self._is_stopped = False
-            self._deadline_s = self._time_s + MAX_COMMAND_S
+            self._clock.deadline_s = self._clock.now_s() + MAX_COMMAND_S
             self._unhealthy = self._unhealthy_brokers()
             self._was_undisturbed = not (self._unhealthy or self.cluster.stale_metadata)
         self.transcript.append(f"{self.cluster.now_s} s: kcli {' '.join(line)}")
@@ -193,22 +187,8 @@ class Maintenance:
 
     # -- time
 
-    def _monotonic(self):
-        return self._time_s
-
-    def _time_ns(self):
-        return START_NS + int(self._time_s * 10**9)
-
-    def _sleep(self, seconds):
-        end_s = self._time_s + seconds
-        assert end_s < self._deadline_s, "a command does not end"
-        while self.cluster.now_s + ROUND_S <= end_s:
-            self._pass_round()
-        self._time_s = max(self._time_s, end_s)
-
     def _pass_round(self):
         self.rules.check_disks(self.cluster.tick(ROUND_S))
-        self._time_s = max(self._time_s, self.cluster.now_s)
         self.counts["rounds"] += 1
         self.disturbances.strike()
         self._unhealthy &= self._unhealthy_brokers()

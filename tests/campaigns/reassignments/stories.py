@@ -1,5 +1,7 @@
 """Small model clusters for tests of a single reassignment scenario."""
 
+import json
+
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.reassignments.runs.apply_options import ApplyOptions
@@ -68,6 +70,11 @@ def plan(**topics):
         if replicas
     ]
     return ReassignmentPlan(tuple(TargetReplicas(*target, (ANY,) * len(target[2])) for target in targets))
+
+
+def write_plan(path, targets):
+    rows = [target._asdict() for target in targets]
+    path.write_text(json.dumps({"version": 1, "partitions": rows}))
 
 
 def options(megabytes_per_s=None, **limits):

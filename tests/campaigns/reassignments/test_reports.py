@@ -1,0 +1,248 @@
+"""What the commands report about a plan that has ended in part, and what later commands make of its journal entry."""
+
+import json
+
+import pytest
+
+from kcli.client.model.moves import TargetReplicas
+from tests.campaigns.reassignments.clock import ModelClock
+from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, Disk
+from tests.campaigns.reassignments.stories import MAX_SECONDS, MB, options, plan, write_plan
+from tests.support.fake_admin.world import run
+
+TO_SECOND_DISK = TargetReplicas("a", 0, (0,), ("/second",))
+SLOWLY = "--throttle 1MB --replica-alter-log-dirs-throttle 1000000"
+APPLY = "--yes --interval 10000 --broker-timeout 5s"
+
+
+class Shell:
+    """Runs `kcli reassign` on an operator's machine. The word PLAN stands for a file with the given targets."""
+
+    def __init__(self, operator):
+        self._operator = operator
+        operator.home.mkdir()
+
+    def __call__(self, line, *targets, exit_code=0, **topics):
+        write_plan(self._operator.home / "PLAN", (*targets, *plan(**topics).targets))
+        output, errors, code = run(["reassign", *line.split()], self._operator.admin, self._operator.home)
+        assert code == exit_code, output + errors
+        return output, errors
+
+    def data(self, line, **arguments):
+        return json.loads(self(f"{line} --json", **arguments)[0])
+
+    def first_outcome(self):
+        """Return the outcome of the oldest plan of `execute`, in the history's text and in its JSON."""
+        line = self("history")[0].splitlines()[0]
+        return line.partition("execute, ")[2], self.data("history")["entries"][0]["outcome"]
+
+
+@pytest.fixture
+def ann(story):
+    with ModelClock(story.cluster, lambda: story.play(1), round_s=1, deadline_s=MAX_SECONDS).installed():
+        yield Shell(story.ann)
+
+
+@pytest.fixture
+def bob(story):
+    return Shell(story.bob)
+
+
+@pytest.fixture
+def half_cancellable(story, ann):
+    """Return a plan that is moving a-0 and b-0. Only a new replica of b-0 is in sync, so it cannot be cancelled."""
+    story.topic("a", (0, 1))
+    story.topic("b", (2,))
+    topics = {"a": [(1, 3)], "b": [(1, 0)]}
+    ann("execute PLAN --throttle 1MB", **topics)
+    story.cluster.finish_copy(story.cluster.partition(("b", 0)), 1)
+    story.cluster.kill_broker(2)
+    return topics
+
+
+@pytest.fixture
+def second_disk(story):
+    story.topic("a", (0,))
+    story.topic("b", (1,))
+    story.cluster.disks[0].append(Disk(0, "/second", 1000 * MB))
+
+
+# -- status
+
+
+def test_status_does_not_count_a_cancelled_partition_as_copied(story, ann):
+    story.topic("a", (0,), (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,), (1,)])
+    ann("cancel PLAN", a=[(1,)])
+    expected = {"partitions": 2, "partitionsDone": 0, "bytes": 100 * MB, "bytesLeft": 100 * MB}
+    assert expected.items() <= ann.data("status")["progress"].items()
+
+
+def test_status_counts_a_finished_partition_although_the_metadata_lags(story, ann):
+    story.topic("a", (0,), (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,), (1,)])
+    story.cluster.freeze_metadata(0)
+    story.cluster.finish_copy(story.cluster.partition(("a", 0)), 1)
+    progress = ann.data("status")["progress"]
+    assert (progress["partitionsDone"], progress["partitions"]) == (1, 2)
+
+
+# -- cancel and history
+
+
+@pytest.mark.parametrize("line", ["cancel PLAN", "--cancel --reassignment-json-file PLAN"])
+def test_a_partly_rejected_cancel_lists_what_it_has_cancelled_without_kafkas_line(ann, half_cancellable, line):
+    output, errors = ann(line, exit_code=1, **half_cancellable)
+    assert "The other moves were cancelled: a-0" in errors.splitlines()
+    assert "a-0" not in output
+    assert "Successfully cancelled" not in output + errors
+
+
+@pytest.mark.parametrize(("line", "outcome"), [("stop --yes", "partly cancelled"), (f"rollback {APPLY}", "started")])
+def test_a_plan_is_cancelled_only_when_its_last_move_is(story, ann, half_cancellable, line, outcome):
+    ann(line, exit_code=1)
+    assert ([*story.cluster.moving], ann.first_outcome()) == ([("b", 0)], (outcome, None))
+    story.cluster.start_broker(2)
+    ann(line)
+    assert ann.first_outcome() == ("cancelled", "stopped")
+
+
+def test_a_plan_that_apply_has_given_up_without_cancelling_can_still_be_verified(story, ann):
+    story.topic("a", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    story.cluster.kill_broker(0)
+    ann(f"apply PLAN {APPLY}", a=[(1,)], exit_code=1)
+    assert ann.first_outcome() == ("started", None)
+    story.cluster.start_broker(0)
+    story.play(200)
+    ann("verify PLAN", a=[(1,)])
+    assert (ann.first_outcome(), story.configs()) == (("done", "done"), {})
+
+
+def test_a_finished_plan_is_not_cancelled_with_a_colleagues_identical_move(story, ann, bob):
+    story.topic("a", (0,))
+    ann("execute PLAN", a=[(1,)])
+    story.play(10)
+    ann(f"rollback {APPLY}")
+    bob("execute PLAN --throttle 1MB", a=[(1,)])
+    ann("stop --yes")
+    assert ann.first_outcome() == ("started", None)
+
+
+@pytest.mark.parametrize(("line", "broker"), [("cancel PLAN", 2), ("execute PLAN --additional", 3)])
+def test_a_plan_is_not_cancelled_while_a_replica_moves_between_disks(story, ann, second_disk, line, broker):
+    ann(f"execute PLAN {SLOWLY}", TO_SECOND_DISK, b=[(2,)])
+    ann(line, b=[(broker,)])
+    assert ([*story.cluster.relocating], ann.first_outcome()) == ([("a", 0)], ("started", None))
+
+
+def test_a_rollback_cancels_a_plan_that_only_moves_between_disks(story, ann, second_disk):
+    ann(f"execute PLAN {SLOWLY}", TO_SECOND_DISK)
+    ann(f"rollback {APPLY}")
+    assert (story.cluster.relocating, ann.first_outcome()) == ({}, ("cancelled", "stopped"))
+
+
+# -- later commands
+
+
+def test_stop_keeps_a_preferred_leader_that_a_colleague_chose_after_a_partial_stop(story, ann, bob, half_cancellable):
+    ann("stop --yes", exit_code=1)
+    story.cluster.start_broker(2)
+    story.play(300)
+    assert story.replicas("a") == [(0, 1)]
+    bob(f"apply PLAN {APPLY}", a=[(1, 0)])
+    ann("stop --yes")
+    assert story.replicas("a") == [(1, 0)]
+
+
+def test_stop_keeps_a_preferred_leader_that_a_colleague_chose_after_apply_gave_up(story, ann, bob):
+    story.topic("a", (0, 1))
+    story.topic("b", (2,))
+    ann("execute PLAN --throttle 1MB", a=[(1, 3)], b=[(0,)])
+    for broker in (2, 3):
+        story.cluster.kill_broker(broker)
+    ann(f"apply PLAN {APPLY}", a=[(1, 3)], b=[(0,)], exit_code=1)
+    assert [*story.cluster.moving] == [("b", 0)]
+    for broker in (2, 3):
+        story.cluster.start_broker(broker)
+    story.play(300)
+    for order in (0, 1), (1, 0):
+        bob(f"apply PLAN {APPLY}", a=[order])
+    ann("stop --yes")
+    assert story.replicas("a") == [(1, 0)]
+
+
+def test_the_rollback_of_a_stopped_plan_does_not_get_the_throttle_of_a_later_move(story, ann, bob):
+    story.topic("a", (0,), (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,), (1,)])
+    story.cluster.finish_copy(story.cluster.partition(("a", 0)), 1)
+    ann("stop --yes")
+    bob("execute PLAN --throttle 2MB", a=[None, (2,)])
+    ann("throttle 80MB")
+    bob(f"rollback {APPLY}")
+    assert ann.data(f"rollback {APPLY}")["throttle"] == 1 * MB
+
+
+def test_a_resumed_run_raises_its_own_rate_beside_a_run_that_has_kept_it(story):
+    for topic in "ab":
+        story.topic(topic, (0,), megabytes=20, write_rate=2 * MB)
+    story.ann.apply(plan(a=[(1,)]), options(1))
+    story.play(2, story.ann)
+    story.bob.apply(plan(b=[(1,)]), options(50))
+    story.play(2, story.ann, story.bob)
+    assert story.configs()["1"][FOLLOWER_RATE] == str(1 * MB)
+    story.ann.interrupt()
+    story.ann.apply(plan(a=[(1,)]), options(50))
+    story.play(10, story.ann, story.bob)
+    assert story.replicas("a") == story.replicas("b") == [(1,)]
+
+
+@pytest.mark.parametrize(("command", "entry_index"), [("rollback", 0), ("apply", 1)])
+def test_a_demotion_can_be_ended_again_after_its_end_was_rolled_back(story, ann, command, entry_index):
+    replicas = [(0, 1), (1, 0)] * 2
+    story.topic("a", *replicas, megabytes=1)
+    for line in ("demote 1", "demote 1 --end", "rollback"):
+        ann(f"{line} --yes")
+    ann(f"{command} {ann.data('history')['entries'][entry_index]['id']} --yes")
+    assert story.replicas("a") == replicas
+    story.cluster.delete_topic("a")
+    story.topic("b", *[(0, 1)] * 4, megabytes=1)
+    ann("balance --leaders-only --yes")
+    assert (1, 0) in story.replicas("b")
+
+
+# -- previews
+
+
+def test_a_dry_run_omits_the_throttles_of_a_move_that_cannot_be_cancelled(story, ann, half_cancellable):
+    changes = ann.data("rollback --dry-run", exit_code=1)["wouldChange"]
+    releases = [change for change in changes if "throttle" in change]
+    assert releases == ["clear the throttle of broker 3", "clear the throttle of topic a"]
+    ann(f"rollback {APPLY}", exit_code=1)
+    assert story.configs().keys() == {"0", "1", "2", "b"}
+
+
+def test_a_dry_run_lists_a_topic_whose_other_partition_stays_throttled(story, ann):
+    story.topic("a", (0,), (0,))
+    ann("execute PLAN --throttle 5MB", a=[(1,)])
+    ann("execute PLAN --throttle 5MB --additional", a=[None, (1,)])
+    story.cluster.finish_copy(story.cluster.partition(("a", 0)), 1)
+    previous_lists = story.configs()["a"]
+    assert "clear the throttle of topic a" in ann.data("apply PLAN --dry-run", a=[(1,)])["wouldChange"]
+    ann(f"apply PLAN {APPLY}", a=[(1,)])
+    assert story.configs()["a"] != previous_lists
+
+
+def test_a_dry_run_lists_a_rate_that_a_shorter_plan_still_uses(story, ann):
+    story.topic("a", (0,), megabytes=40)
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 5MB", a=[(1,)])
+    ann("execute PLAN --throttle 5MB --additional", b=[(1,)])
+    assert "clear the throttle of broker 1" in ann.data("apply PLAN --dry-run", b=[(1,)])["wouldChange"]
+    ann(f"apply PLAN {APPLY}", b=[(1,)])
+    assert "1" not in story.configs()
+
+
+def test_a_partition_that_a_new_replica_leads_can_be_copied_only_to_its_present_target(ann, half_cancellable):
+    assert "cannot be copied" not in ann("apply PLAN --dry-run", **half_cancellable)[1]
+    assert "cannot be copied" in ann(f"apply PLAN --force {APPLY}", b=[(3,)], exit_code=1)[1]
