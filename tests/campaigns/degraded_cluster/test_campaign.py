@@ -2,11 +2,16 @@
 
 import subprocess
 import sys
+from uuid import UUID
 
 import pytest
 
 from kcli import cli
+from kcli_protocol import api
+from kcli_protocol.api_keys import ApiKey
+from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
 from tests.campaigns.degraded_cluster import lines
+from tests.campaigns.degraded_cluster.request_fields import field_uses, harmful_losses
 from tests.campaigns.interrupted_changes.scenarios import WITHOUT_SCENARIO
 from tests.support import ROOT
 from tests.support.project.jobs import all_jobs, changing_jobs, jobs_of
@@ -77,3 +82,25 @@ def test_each_caller_gets_the_prompts_that_the_manual_lists():
     command = [sys.executable, "-m", "tests.campaigns.degraded_cluster.prompt_table"]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.timeout(3600 if IS_THOROUGH else 600)
+@pytest.mark.long
+def test_no_request_silently_loses_a_field_on_an_older_release():
+    command = [sys.executable, "-m", "tests.campaigns.degraded_cluster.older_versions"]
+    command += [] if IS_THOROUGH else ["--sample"]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+@pytest.mark.parametrize(
+    ("version", "topic", "losses"),
+    [
+        (10, MetadataRequestTopic(topic_id=UUID(int=7)), []),
+        (9, MetadataRequestTopic(name="orders"), []),
+        (9, MetadataRequestTopic(topic_id=UUID(int=7)), ["MetadataRequestTopic.topic_id"]),
+    ],
+)
+def test_a_field_is_lost_if_it_has_a_value_and_the_version_lacks_it(version, topic, losses):
+    request = MetadataRequest([MetadataRequestTopic(name="first"), topic])
+    assert harmful_losses(field_uses(request, api.request_struct(ApiKey.METADATA, version))) == losses
