@@ -127,9 +127,9 @@ class World:
 
         await self.turns.run(connect_and_work)
 
-    async def play(self, configs: dict[str, str] | None = None) -> None:
+    async def play(self) -> None:
         await self.start()
-        configs = configs or {"metadata.max.age.ms": self.rng.choice(["100", "300000"])}
+        configs = {"metadata.max.age.ms": self.rng.choice(["100", "300000"])}
         consumers = {"consume": self._consume, "group": self._consume_in_group, "share group": self._share}
         await self.run_client(consumers.get(self.plot.job, self._produce), configs)
         await asyncio.sleep(1)

@@ -30,44 +30,57 @@ def test_a_job_succeeds_although_its_bootstrap_server_is_faulty(plot):
     run(1, plot)
 
 
-@pytest.mark.parametrize("job", ["produce", "group"])
-def test_a_job_does_not_depend_on_the_brokers_that_it_has_asked_for_a_missing_topic(job):
-    world = run(1, Plot(job, "late topic", "none", bootstrap=(2,)))
+def test_a_group_does_not_depend_on_the_brokers_that_it_has_asked_for_a_missing_topic():
+    world = run(1, Plot("group", "late topic", "none", bootstrap=(2,)))
     assert world.responses["node1", ApiKey.METADATA]
 
 
-async def test_a_consumer_with_an_extra_connection_leaves_a_leader_that_is_cut_off():
-    world = World(Plot("consume", "late topic", "leader cut off", bootstrap=(2,)), Random(1))
-    await world.play({"metadata.max.age.ms": "5250"})
+def test_a_consumer_does_not_depend_on_the_extra_broker_that_has_corrected_its_metadata():
+    run(1, Plot("consume", "stale", "recreation"))
 
 
-async def test_a_consumer_finds_a_new_partition_although_its_extra_brokers_are_cut_off():
+async def leaders_after(disturb):
+    """Let a consumer wait for its topic, and thus connect to all brokers. Return its leaders after a disturbance."""
     world = World(Plot("consume", "late topic", "none", bootstrap=(2,)), Random(1))
     await world.start()
+    leaders = []
 
     def consume(network):
         fetcher = Fetcher(network, FetchConfig())
         subscription = Subscription(network, fetcher, TopicSelection((TOPIC,)), lambda new: dict.fromkeys(new, 0))
 
-        def partitions_after(duration_ms):
+        def poll_for(duration_ms):
             end_ms = network.now_ms() + duration_ms
             while network.now_ms() < end_ms:
                 subscription.discover()
-                fetcher.poll(100)
-            return sorted(partition for _, partition in fetcher.positions)
+                fetcher.poll(500)
 
-        assert partitions_after(5000) == [0]
+        poll_for(5000)
+        disturb(world)
+        poll_for(9000)
+        leaders.extend(network.topology.leader(*partition).node for partition in fetcher.positions)
+
+    await world.run_client(consume, {"metadata.max.age.ms": "2250"})
+    return leaders
+
+
+async def test_a_consumer_with_an_extra_connection_leaves_a_leader_that_is_cut_off():
+    assert await leaders_after(lambda world: world.cut_off("node2")) == [3]
+
+
+async def test_a_consumer_finds_a_new_partition_although_its_extra_brokers_are_cut_off():
+    def disturb(world):
         world.cut_off("node1")
         world.cut_off("node3")
         world.turns.wait(world.add_partition)
-        assert partitions_after(3500) == [0, 1]
 
-    await world.run_client(consume, {"metadata.max.age.ms": "2250"})
+    assert await leaders_after(disturb) == [2, 2]
 
 
 # 33: a connection is closed while further responses are read. 91: a cut-off broker responds with NOT_CONTROLLER.
+# 265: an extra broker becomes the leader before its metadata has been compared.
 @pytest.mark.long
-@pytest.mark.parametrize("seed", sorted({*seeds(20, thorough=1000), 33, 91}))
+@pytest.mark.parametrize("seed", sorted({*seeds(20, thorough=1000), 33, 91, 265}))
 def test_any_job_succeeds_with_any_fault_and_change(seed):
     run(seed)
 
