@@ -113,7 +113,7 @@ def test_running_out_of_records_fails_only_a_run_with_a_count(perf, limit, exit_
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("consume orders", "There are no records in orders"),
+        ("consume orders", "There are no records in orders\nTo wait for records, add --duration 60s --timeout 60000."),
         ("consume order", "Topic order does not exist"),
         ("consume orders refunds", "Topic refunds does not exist"),
         ("consume orders --consumers 5 --duration 1s", "5 consumers cannot share 4 partitions"),

@@ -27,6 +27,7 @@ PRODUCER_TIMEOUTS = frozenset({"request.timeout.ms", "delivery.timeout.ms"})
 RECOVERY = "metadata.recovery.strategy"
 RECOVERIES = ("none", "rebootstrap")
 ROUND_ROBIN = "org.apache.kafka.clients.producer.RoundRobinPartitioner"
+ROUND_ROBIN_ADVICE = f"For round robin, set partitioner.class={ROUND_ROBIN} instead."
 # The values of librdkafka's config `partitioner`. The first maps keys to partitions as Java's producer does.
 JAVA_PARTITIONER = "murmur2_random"
 PARTITIONERS = (JAVA_PARTITIONER, "murmur2", "consistent_random", "consistent", "fnv1a_random", "fnv1a", "random")
@@ -73,10 +74,10 @@ class TypedConfigs:
             raise _invalid(name, text, "Expected value to be either true or false")
         return text.strip().lower() == "true"
 
-    def choice(self, name: str, default: str, choices: tuple[str, ...]) -> str:
+    def choice(self, name: str, default: str, choices: tuple[str, ...], advice: str | None = None) -> str:
         text = self.texts.get(name, default).strip()
         if text not in choices:
-            raise _invalid(name, text, f"String must be one of: {', '.join(choices)}")
+            raise _invalid(name, text, f"String must be one of: {', '.join(choices)}", advice)
         return text
 
 
@@ -104,8 +105,8 @@ def _reset_duration_ms(properties: TypedConfigs) -> int | None:
     return duration_ms
 
 
-def _invalid(name: str, value: str, why: str) -> Failure:
-    return Failure(f"Invalid value {value} for configuration {name}: {why}", advice_on_value(value))
+def _invalid(name: str, value: str, why: str, advice: str | None = None) -> Failure:
+    return Failure(f"Invalid value {value} for configuration {name}: {why}", advice_on_value(value) or advice)
 
 
 def reject_unsupported(texts: Mapping[str, str]) -> None:
@@ -207,7 +208,7 @@ class ProducerConfig(NamedTuple):
         round_robin = texts.get("partitioner.class") == ROUND_ROBIN
         if round_robin and properties.has("partitioner"):
             raise Failure("partitioner and partitioner.class cannot be set together", "Remove one of them.")
-        partitioner = properties.choice("partitioner", defaults.partitioner, PARTITIONERS)
+        partitioner = properties.choice("partitioner", defaults.partitioner, PARTITIONERS, ROUND_ROBIN_ADVICE)
         return cls(
             acks=-1 if acks == "all" else int(acks),
             batch_size=read("batch.size", defaults.batch_size),

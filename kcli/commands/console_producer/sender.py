@@ -34,10 +34,12 @@ from kcli.records.plan.line_splitter import LineSplitter
 from kcli.records.ranges.identity import Replaced, TopicIdentities
 from kcli.system import standard_streams
 from kcli.waits import Wait
+from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.metadata import MetadataResponse
 
 ACKNOWLEDGEMENTS = "the brokers to acknowledge the records"
 READING = "the brokers to read the last records"
+SIZE_ADVICE = "A record must fit both the topic's max.message.bytes and the producer's max.request.size."
 MAX_REPORTED = 10  # failures that are reported individually
 MAX_PARSED = 2048  # the most lines parsed individually before a send, since the connections are not served meanwhile
 EXPLAIN_AFTER_S = 0.5  # of waiting for brokers after a signal
@@ -92,6 +94,7 @@ class LineSender:
         self._line_number = 0  # of the line that was parsed last
         self._is_stopping = False
         self._has_warned_of_printed_records = False
+        self._has_advised_on_size = False
         self._is_typed = task.single_value is None and standard_streams.is_terminal(line_editor.STDIN)  # noqa: TID251
         self._has_invalid_line = False  # whether an invalid line has ended the run
         self._explain_timer: threading.Timer | None = None
@@ -402,6 +405,9 @@ class LineSender:
         self._ledger.on_failed(count, unconfirmed=count if failed.may_be_in_log else 0)
         for key, value, reason in reported:
             self._warn(self._failure_line(failed, f"key: {_size(key)}, value: {_size(value)}", reason))
+        if failed.error == ErrorCode.MESSAGE_TOO_LARGE and not self._has_advised_on_size:
+            self._has_advised_on_size = True
+            self._warn(SIZE_ADVICE)
 
 
 def _size(field: bytes | None) -> str:

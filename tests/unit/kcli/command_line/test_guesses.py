@@ -147,6 +147,11 @@ def test_accepting_unofficial_spellings_does_not_alter_valid_command_lines(line,
         ("reassign run plan.json", "Write 'execute' instead."),
         ("perf produce orders --linger-ms 5", "linger.ms is a client config: --command-property linger.ms=VALUE"),
         (
+            "produce orders --partitioner roundrobin",
+            "partitioner is a client config: --command-property partitioner=VALUE. For round robin, "
+            "set partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner instead.",
+        ),
+        (
             "reassign execute a.json --wait",
             "Omit this option. To wait, use 'reassign apply PLAN' instead, or 'verify --wait' afterwards.",
         ),

@@ -141,6 +141,7 @@ def test_a_failed_send_is_reported_with_exit_code_1(kcli: Kcli) -> None:
     assert err == (
         "Error when sending message to topic t with key: null, value: 3 bytes with error: "
         "The request included a message larger than the max message size the server will accept.\n"
+        "A record must fit both the topic's max.message.bytes and the producer's max.request.size.\n"
         "Produced 0 records to t.\n"
     )
     assert (json.loads(out), code) == ({"topic": "t", "sent": 0, "failed": 1, "nextLine": 1}, 1)

@@ -612,3 +612,9 @@ def test_records_keep_their_order_in_a_topic_whose_recreation_caused_no_error() 
             client.producer.send("t", None, value)
         client.producer.flush()
         assert cluster.values() == values
+
+
+def test_the_error_of_an_unknown_partitioner_specifies_the_config_for_round_robin() -> None:
+    with pytest.raises(Failure, match="Invalid value roundrobin") as raised:
+        ProducerConfig.of({"partitioner": "roundrobin"})
+    assert raised.value.advice == f"For round robin, set partitioner.class={ROUND_ROBIN} instead."
