@@ -1,5 +1,6 @@
-"""Performance tests: the pace of a producer, payloads from a file, and the share of each of several producers."""
+"""Performance tests: the pace of a producer, payloads from a file, and the shares of producers and topics."""
 
+from collections.abc import Sequence
 from math import ceil, inf
 
 from kcli.text.patterns import compile_pattern
@@ -39,6 +40,29 @@ class Pace:
         There is a minimum pause, because sending few records costs as much as sending many.
         """
         return max(self.moment_ms(sent), elapsed_ms + MIN_PAUSE_MS)
+
+
+class TopicTurns:
+    """Lets a producer's topics take turns by chunks. Each ends up with as many records as with turns by records."""
+
+    def __init__(self, topics: Sequence[str]) -> None:
+        self._topics = topics
+        self._sent = [0] * len(topics)
+        self._index = 0
+
+    def next_topic(self, records: int) -> tuple[str, int]:
+        """Return the next topic that lacks some of its share of the first `records`, and how many it lacks.
+
+        Fewer than `records` must have been sent.
+        """
+        share, rest = divmod(records, len(self._topics))
+        while (missing := share + (self._index < rest) - self._sent[self._index]) <= 0:
+            self.end_turn(0)
+        return self._topics[self._index], missing
+
+    def end_turn(self, sent: int) -> None:
+        self._sent[self._index] += sent
+        self._index = (self._index + 1) % len(self._topics)
 
 
 def split_payloads(text: str, delimiter: str) -> list[str]:

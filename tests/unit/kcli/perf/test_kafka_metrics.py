@@ -175,3 +175,13 @@ def test_the_time_since_an_event_that_never_happened_is_minus_one() -> None:
         "heartbeat ago": -1,
         "rebalance ago": -1,
     }
+
+
+@pytest.mark.parametrize("other_api", [ApiKey.METADATA, ApiKey.INIT_PRODUCER_ID, ApiKey.END_TXN])
+def test_the_request_latency_of_a_producer_covers_only_produce_requests(other_api: int) -> None:
+    meter = Meter(lambda: 1000)
+    meter.response_received(NODE, 50, ApiKey.PRODUCE, sent_ms=200)
+    meter.response_received(NODE, 50, other_api, sent_ms=0)
+    meter.close()
+    metrics = producer_metrics(meter.rows, {"client.id": "perf-producer-client"}, 2000, 0)
+    assert [value for name, value in metrics.items() if ":request-latency-" in name] == [800] * 4

@@ -1,8 +1,12 @@
 """The rate of a test, the payloads of a file, and the records of each producer."""
 
+from collections import Counter
+from itertools import cycle, islice
+from random import Random
+
 import pytest
 
-from kcli.perf.plan import MIN_PAUSE_MS, Pace, split_evenly, split_payloads
+from kcli.perf.plan import MIN_PAUSE_MS, Pace, TopicTurns, split_evenly, split_payloads
 
 
 def test_the_pacer_returns_the_number_of_due_records() -> None:
@@ -51,3 +55,18 @@ def test_payloads_are_split_as_in_java(text: str, delimiter: str, payloads: list
 
 def test_records_are_split_evenly() -> None:
     assert [split_evenly(10, 3), split_evenly(2, 2), split_evenly(0, 2)] == [[4, 3, 3], [1, 1], [0, 0]]
+
+
+@pytest.mark.parametrize("seed", range(10))
+def test_topics_get_even_shares_of_the_warmup_and_the_run_whatever_the_sizes_of_the_chunks(seed: int) -> None:
+    rng = Random(seed)
+    topics = [*"abcd"[: rng.randint(1, 4)]]
+    turns = TopicTurns(topics)
+    sent = Counter[str]()
+    for records in (rng.randint(1, 9), rng.randint(10, 500)):
+        while sent.total() < records:
+            topic, missing = turns.next_topic(records)
+            count = min(rng.choice([1, 7, 100]), missing)
+            sent[topic] += count
+            turns.end_turn(count)
+        assert sent == Counter(islice(cycle(topics), records))

@@ -154,7 +154,7 @@ def test_perf_test_topic_is_created_if_no_topic_is_given(kcli: Kcli, line: str) 
 def test_a_missing_topic_is_created_if_brokers_allow_it(kcli: Kcli, line: str) -> None:
     kcli.cluster._auto_create = True
     _, err, code = kcli(f"perf {line} --topic other --num-records 5")
-    assert err.splitlines()[-1] == "Topic other did not exist and was created."
+    assert "Topic other did not exist and was created." in err.splitlines()
     assert (len(kcli.cluster.values("other")), code) == (5, 0)
 
 
@@ -165,7 +165,8 @@ def test_a_terminal_shows_the_progress(kcli: Kcli, line: str) -> None:
             out, _ = process.communicate(timeout=SECONDS)
         shown = terminal.look()
     assert re.match(rb"\r\x1b\[K\[[#.]{12}\] +\d+%  \d+ records, [\d,.]+ records/s, [\d.]+ \w+/s\r", shown)
-    assert shown.endswith(b"\r\x1b[K")  # the progress line is erased at the end
+    # The progress line is erased at the end. Only the corrected latency of perf mixed follows.
+    assert re.search(rb"\r\x1b\[K(Counted from [^\x1b]*)?\Z", shown)
     assert (b"\x1b" in out, process.returncode) == (False, 0)
 
 

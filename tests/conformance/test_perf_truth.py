@@ -1,0 +1,138 @@
+"""Each benchmark's result agrees with the stored records and with an injected delay, on a machine of any speed."""
+
+import json
+from collections import Counter
+
+import pytest
+
+from kcli.perf import hdr_histogram
+from kcli.testing import Cluster
+from tests.support.running.consoles import SECONDS
+
+CLIENTS = ["kcli", pytest.param("kafka-python", marks=pytest.mark.long)]
+STALL_S = 0.2
+SHOWN_STALL_MS = 195  # timers and timestamps have whole milliseconds
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    config = {"offsets.topic.num.partitions": "1", "share.coordinator.state.topic.num.partitions": "1"}
+    with Cluster(tmp_path_factory.mktemp("cluster"), config=config) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def kcli(cluster, calls, tmp_path):
+    """Runs a command on a cluster with the empty topics a, b and c, and returns the finished process."""
+
+    def run(line):
+        process = calls.kcli([*line.split(), "-b", cluster.bootstrap], b"", tmp_path, seconds=SECONDS)
+        assert process.returncode == 0, process.stderr
+        return process
+
+    cluster.reset()
+    run("topics create a b c --partitions 1")
+    return run
+
+
+def measure(kcli, line):
+    return json.loads(kcli(f"{line} --json").stdout)
+
+
+def stored_counts(kcli):
+    return [int(line.split(b":")[2]) for line in kcli("get-offsets --topic [abc]").stdout.splitlines()]
+
+
+def latencies_us(histogram):
+    """Return the latency of each record, in ascending order."""
+    return sorted(Counter(dict(hdr_histogram.decoded(histogram["hdr"]))).elements())
+
+
+@pytest.mark.parametrize("client", CLIENTS)
+@pytest.mark.parametrize(
+    ("options", "counts", "steady_records"),
+    [
+        ("--num-records 2000", [667, 667, 666], None),
+        ("--num-records 2 --producers 2", [1, 1, 0], None),
+        ("--num-records 9 --producers 2 --warmup-records 1", [3, 3, 3], 8),
+        ("--num-records 20k --producers 2 --warmup-records 50", [6667, 6667, 6666], 19_950),
+    ],
+)
+def test_topics_and_the_steady_state_get_their_shares_of_the_records(kcli, client, options, counts, steady_records):
+    result = measure(kcli, f"perf produce a,b,c --record-size 100 --client {client} {options}")
+    assert stored_counts(kcli) == counts
+    assert result["records"] == len(latencies_us(result["histogram"])) == sum(counts)
+    assert (result["steady"] or {}).get("records") == steady_records
+
+
+@pytest.mark.parametrize("client", CLIENTS)
+def test_two_paced_producers_count_each_record_once_and_show_a_stall(cluster, kcli, client):
+    line = f"perf produce a,b --num-records 60 --throughput 600 --producers 2 --warmup-records 4 --client {client}"
+    # Each batch has one record, so the tenth request for a topic has a record of the steady state.
+    with cluster.fault("Produce", topic="b", delay=STALL_S, skip=9, times=1):
+        result = measure(kcli, f"{line} -X batch.size=1000")
+    assert stored_counts(kcli) == [30, 30, 0]
+    for period, records in ((result, 60), (result["steady"], 56)):
+        from_sending, from_schedule = latencies_us(period["histogram"]), latencies_us(period["corrected_histogram"])
+        assert period["records"] == len(from_sending) == len(from_schedule) == records
+        assert all(sent <= scheduled for sent, scheduled in zip(from_sending, from_schedule, strict=True))
+        assert period["latency_ms"]["max"] >= SHOWN_STALL_MS
+
+
+@pytest.mark.parametrize("client", CLIENTS)
+def test_two_consumers_count_each_record_once_and_show_a_stall(cluster, kcli, client):
+    kcli("perf produce a,b --num-records 200")
+    with cluster.fault("Fetch", topic="b", delay=STALL_S, skip=4, times=1):
+        result = measure(kcli, f"perf consume a,b --consumers 2 --latency --fetch-size 20000 --client {client}")
+    counts = [len(latencies_us(result[name])) for name in ("histogram", "end_to_end_histogram")]
+    assert (result["records"], counts) == (200, [200, 200])
+    assert result["elapsed_ms"] >= SHOWN_STALL_MS
+
+
+@pytest.mark.parametrize(
+    ("line", "field"),
+    [
+        ("perf sweep a --acks 1 --batch-sizes 1000", "latency_ms"),
+        ("perf mixed a -X batch.size=1000", "corrected_latency_ms"),
+        ("e2e-latency a", "latency_ms"),
+    ],
+)
+def test_a_benchmark_with_one_producer_counts_each_record_once_and_shows_a_stall(cluster, kcli, line, field):
+    with cluster.fault("Produce", delay=STALL_S, skip=5, times=1):
+        result = measure(kcli, f"{line} --num-records 10")
+    (run,) = result.get("runs", [result])
+    assert (run["records"], stored_counts(kcli)) == (10, [10, 0, 0])
+    assert run[field]["max"] >= SHOWN_STALL_MS
+    if "sweep" not in line:  # it has no histogram
+        assert len(latencies_us(run["histogram"])) == 10
+
+
+def test_a_mixed_run_sends_all_records_and_counts_each_once_although_retries_store_some_twice(cluster, kcli):
+    with cluster.fault("Produce", error="REQUEST_TIMED_OUT", after_work=True, times=3):
+        result = measure(kcli, "perf mixed a --num-records 16 --throughput 100 -X acks=1 -X retry.backoff.ms=1")
+    assert (result["records"], len(latencies_us(result["histogram"])), result["foreign"]) == (16, 16, 0)
+    assert stored_counts(kcli)[0] >= 16 + 3
+
+
+def test_a_mixed_run_in_a_pipe_prints_the_latency_from_the_schedule_on_standard_error(kcli):
+    assert kcli("perf mixed a --num-records 5").stderr.startswith(b"Counted from the moment when each record was due")
+
+
+def test_two_share_consumers_count_each_record_once_and_show_a_stall(cluster, kcli):
+    kcli("configs --alter --group perf-share-consumer --add-config share.auto.offset.reset=earliest")
+    kcli("perf produce a --num-records 50")
+    # All fetches are late, since one consumer would take over the records of the other.
+    with cluster.fault("ShareFetch", delay=STALL_S):
+        result = measure(kcli, "share-consumer-perf-test a --num-records 50 --threads 2")
+    assert result["records"] == 50
+    assert result["elapsed_ms"] >= SHOWN_STALL_MS
+
+
+@pytest.mark.long
+def test_a_search_with_two_producers_counts_each_record_once_and_shows_a_stall(cluster, kcli):
+    with cluster.fault("Produce", delay=STALL_S):
+        result = measure(kcli, "perf max a --producers 2 --p99 20s --max-rate 4 --duration 2s")
+    step = result["steps"][-1]
+    latencies = latencies_us(result["histogram"])
+    assert len(latencies) == step["records"] == step["records_per_second"] * step["measured_ms"] / 1000
+    assert latencies[0] >= 1000 * SHOWN_STALL_MS
