@@ -5,6 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from kcli.client.connection import sasl
+from kcli.errors import ConfigurationError
 from kcli_security import jaas
 from kcli_security.security_error import SecurityError
 from tests.support.server_parts.sasl_logins import authenticate, start_command
@@ -123,3 +125,18 @@ def test_comment_characters_in_a_password_are_kept(quote: str, characters: str) 
         for password in map("".join, product(characters, repeat=length)):
             entry = f"x.PlainLoginModule required password={quote}{password}{quote} username='ann' /* hers */;"
             assert jaas.options(entry) == {"password": password, "username": "ann"}
+
+
+@pytest.mark.parametrize(
+    ("configs", "message"),
+    [
+        ({}, r"The JAAS file .*client\.conf in KAFKA_OPTS has no valid entry"),
+        ({"sasl.jaas.config": "PlainLoginModule required;"}, "sasl.jaas.config has no username"),
+    ],
+)
+def test_missing_credentials_are_blamed_on_their_source(tmp_path: Path, monkeypatch, configs, message) -> None:
+    path = tmp_path / "client.conf"
+    path.write_text('KafkaClient { PlainLoginModule required username="ann" password="secret"; }')
+    monkeypatch.setenv("KAFKA_OPTS", f"-Djava.security.auth.login.config={path}")
+    with pytest.raises((ConfigurationError, SecurityError), match=message):
+        sasl.start_authentication({"sasl.mechanism": "PLAIN", **configs}, "localhost")
