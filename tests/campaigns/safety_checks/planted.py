@@ -673,6 +673,14 @@ MOVING = (
         tests=(EVERY_STATE_TESTS,),
     ),
     GuardBug(
+        name="old-brokers-drop-the-factor-guard",
+        file="kcli/client/admin/api_codecs.py",
+        old="oldest=FACTOR_GUARD_SINCE",
+        new="oldest=0",
+        harm="a plan removes a replica despite --disallow-replication-factor-change",
+        tests=("tests/unit/kcli/client/admin/test_factor_guard.py",),
+    ),
+    GuardBug(
         name="an-empty-list-is-appended-to",
         file="kcli/reassignments/throttles/throttle_claims.py",
         old="elif (missing and listed == stale) or",
