@@ -96,6 +96,11 @@ class SendQueue:
         self._pieces.clear()
         self._sent_bytes = self._cached_bytes = 0
 
+    def close(self) -> None:
+        """Drop what is not sent yet, and stop waiting for the client, because the connection has ended."""
+        self.clear()
+        self._paused = self.is_full = False
+
     def _continue(self) -> None:
         if not self._paused and not self._loading:
             self._write()
