@@ -42,6 +42,7 @@ class ReadBatches(NamedTuple):
     slices: Sequence[LogSlice[Buffer]]
     batches: Sequence[tuple[int, int, int, int, int]]  # index of the slice, start, end, first offset, last offset
     aborted: Sequence[Range]
+    has_backlog: bool = False  # whether the request's limits left out later batches
 
     @property
     def size(self) -> int:
@@ -152,7 +153,8 @@ class ShareFetchReader:
                 records += batches.batches[-1][4] - batches.offset + 1
         if self._uncached and not self.responses:
             return None
-        if not last and not self.responses and size < max(min(request.min_bytes, max_bytes), 1):
+        is_short = size < max(min(request.min_bytes, max_bytes), 1)
+        if is_short and not (last or self.responses or any(batches.has_backlog for *_, batches in read_batches)):
             return partitions
         if meter is not None and read_batches:
             self.throttle_ms = meter.record_fetched(size, self.broker.clock.now_ms())
@@ -223,7 +225,7 @@ class ShareFetchReader:
         if not batches:
             return None
         share_partition.record_bytes = max(size // max(position - batches[0][3], 1), 1)
-        return ReadBatches(offset, slices, batches, aborted)
+        return ReadBatches(offset, slices, batches, aborted, has_backlog=position < end)
 
     def _acquire(self, read_batches: Sequence[tuple[TopicIdPartition, SharePartitionLeader, ReadBatches]]) -> None:
         request, now_ms = self.request, self.broker.clock.now_ms()
