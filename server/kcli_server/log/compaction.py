@@ -76,6 +76,8 @@ class Compaction:
     not list them
     mark       the suffix of the files that it writes
     producers  (epoch, last offset) by producer ID; the offset is -1 if the producer has only markers
+    keeps_expired
+               whether tombstones and markers stay even after their delete horizon
     """
 
     directory: str
@@ -91,6 +93,7 @@ class Compaction:
     index_interval_bytes: int
     buffer_bytes: int
     producers: Mapping[int, tuple[int, int]] = field(default_factory=dict)
+    keeps_expired: bool = False
 
     def steps(self, disk: Disk) -> Iterator[object]:
         """Yield RewrittenSegment for each new segment, and at last CleanedUpTo.
@@ -211,7 +214,7 @@ class _Compactor:
         if head.base_offset >= self._end:
             return data
         now_ms = self._work.now_ms
-        expired = head.has_delete_horizon and head.base_timestamp <= now_ms
+        expired = head.has_delete_horizon and head.base_timestamp <= now_ms and not self._work.keeps_expired
         horizon = None if head.has_delete_horizon else now_ms + self._work.delete_retention_ms
         if head.is_control:
             is_obsolete = txns.on_control_batch_read(head, data)

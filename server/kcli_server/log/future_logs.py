@@ -43,6 +43,9 @@ class FutureLogs:
     def has(self, log: PartitionLog) -> bool:
         return self._futures.get((log.topic, log.partition)) is log
 
+    def is_moving(self, log: PartitionLog) -> bool:
+        return self.get(log.topic, log.partition) is not None
+
     def __iter__(self) -> Iterator[PartitionLog]:
         return iter([log for log in self._futures.values() if not log.failed])
 
@@ -55,6 +58,18 @@ class FutureLogs:
                         directory.discard_future(partition)
                 else:
                     self._futures[partition] = directory.futures[partition]
+                    self._restart_if_overtaken(partition)
+
+    def _restart_if_overtaken(self, partition: PartitionName) -> None:
+        """Empty a copy if its original is compacted beyond its end.
+
+        That may have happened while the copy's directory was offline, and removed the tombstones of copied records.
+        """
+        future = self._futures[partition]
+        original = self._logs.get(partition)
+        if original is not None and not original.failed and _dir_of(original).cleaned_to(original) > future.leo:
+            with suppress(StorageFailed):  # its directory is offline now, which was logged
+                future.truncate_fully_and_start_at(original.log_start_offset, self._times()[1])
 
     def create(
         self, topic: str, partition: int, topic_id: TopicId | None, configs: LogConfig, directory: LogDir
@@ -64,6 +79,8 @@ class FutureLogs:
         assert self.get(*tp) is None, f"{file_names.directory(*tp)} is being moved already"
         with _failing_directory(directory, "make a copy in"):
             self._futures[tp] = directory.create(tp, configs, topic_id, *self._times(), future=True)
+        if tp in self._logs:
+            self._logs[tp].finish_swap()  # compaction must not replace a segment that is partly copied
         return self._futures[tp]
 
     def discard(self, topic: str, partition: int) -> None:

@@ -1,6 +1,12 @@
 """Chooses the logs to compact: the dirtiest first, as many in parallel as log.cleaner.threads allows.
 
 The offset where a round ended is kept in the directory's cleaner-offset-checkpoint.
+
+A round begins only once the checkpointed recovery point has passed its segments. So recovery never meets the gaps that
+it leaves, which it would take for lost records if cleanup.policy had changed meanwhile.
+
+A log is not compacted while it moves to another directory: the copy might get a record, but miss its tombstone or abort
+marker. A requested round runs even then, but keeps all of these.
 """
 
 import logging
@@ -46,6 +52,7 @@ class LogCleaner:
         workers: Workers,
         rng: Rng,
         times: Callable[[], tuple[int, int]],
+        is_moving: Callable[[PartitionLog], bool] = lambda log: False,
     ) -> None:
         """Create an idle log cleaner. `times` returns the monotonic time and the wall clock time, in ms."""
         self._logs = logs
@@ -53,6 +60,7 @@ class LogCleaner:
         self._workers = workers
         self._rng = rng
         self._times = times
+        self._is_moving = is_moving
         self._limits = DEFAULT
         self._rounds: dict[PartitionLog, CompactionRound] = {}
         # The dirty logs found by the last full check, the dirtiest last; and the logs whose configs changed.
@@ -127,15 +135,35 @@ class LogCleaner:
                     self._workers.stop_idle_processes()
                 return
             self._stop_workers_at_ms = now_ms + IDLE_MS
-            unique = self._rng.uuid().hex
-            cleaned_to = self._dir_of(log).cleaned_to(log)
             try:
-                round_ = CompactionRound(
-                    log, cleaned_to, timestamp_ms, self._limits.share, unique, ignores_lag=log is requested_log
-                )
+                round_ = self._plan_round(log, timestamp_ms, is_requested=log is requested_log)
             except StorageFailed:  # the log's directory is offline now
                 continue
             self._rounds[log] = round_
+            self._dir_of(log).checkpoint_closed_segments(log, partial(self._begin_round, round_))
+
+    def _plan_round(self, log: PartitionLog, timestamp_ms: int, *, is_requested: bool) -> CompactionRound:
+        keeps_expired = self._is_moving(log)
+
+        def may_continue() -> bool:
+            return (keeps_expired or not self._is_moving(log)) if is_requested else self._may_compact(log)
+
+        return CompactionRound(
+            log,
+            self._dir_of(log).cleaned_to(log),
+            timestamp_ms,
+            self._limits.share,
+            self._rng.uuid().hex,
+            ignores_lag=is_requested,
+            keeps_expired=keeps_expired,
+            may_continue=may_continue,
+        )
+
+    def _may_compact(self, log: PartitionLog) -> bool:
+        return "compact" in log.configs.cleanup_policy and not self._is_moving(log)
+
+    def _begin_round(self, round_: CompactionRound) -> None:
+        if self._rounds.get(round_.log) is round_:  # otherwise it was stopped meanwhile
             round_.begin(self._workers, partial(self._on_round_ended, round_))
 
     def _on_round_ended(self, round_: CompactionRound, error: Exception | None) -> None:
@@ -145,7 +173,7 @@ class LogCleaner:
         if error is None:
             if not log.failed and self._dir_of(log).cleaned_to(log) != round_.cleaned_to:
                 self._dir_of(log).note_cleaned(log, round_.cleaned_to)
-            else:  # the round was abandoned because the log was truncated
+            else:  # the round was abandoned
                 self._retry_at_ms[log] = now_ms + self._limits.backoff_ms
         elif isinstance(error, OSError):
             self._dir_of(log).fail(error)
@@ -193,7 +221,7 @@ class LogCleaner:
         return self._waiting.pop()
 
     def _dirtiness(self, log: PartitionLog, now_ms: int, timestamp_ms: int) -> float:
-        if "compact" not in log.configs.cleanup_policy or self._retry_at_ms.get(log, 0) > now_ms:
+        if not self._may_compact(log) or self._retry_at_ms.get(log, 0) > now_ms:
             return 0.0
         ratio, is_due = dirty_ratio.dirty_share(log, self._dir_of(log).cleaned_to(log), timestamp_ms)
         self.dirtiest = max(self.dirtiest, ratio)

@@ -32,6 +32,7 @@ class OffsetCheckpoints:
         self._last_written: dict[str, bytes] = {}
         self._writes = 0
         self._job: SyncJob | None = None
+        self._after_job: list[Callable[[], None]] = []
 
     def read(self, name: str) -> dict[PartitionName, int]:
         """Read a checkpoint file. Return {} if it is missing or corrupt, which can only cause extra recovery."""
@@ -90,9 +91,18 @@ class OffsetCheckpoints:
             except OSError as failed:
                 error = failed
             on_done(error)
+            while self._after_job and self._job is None:
+                self._after_job.pop(0)()
 
         self._job = SyncJob(self._disk, [path + NEW for path in paths.values()], [], finished)
         return self._job
+
+    def when_written(self, on_written: Callable[[], None]) -> None:
+        """Call `on_written` as soon as no job of `write_later` is unfinished."""
+        if self._job is None:
+            on_written()
+        else:
+            self._after_job.append(on_written)
 
     def _changed(self, files: Mapping[str, bytes]) -> dict[str, bytes]:
         return {name: data for name, data in files.items() if self._last_written.get(name) != data}
