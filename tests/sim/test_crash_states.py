@@ -10,7 +10,7 @@ from tests.sim.crash_states import live
 from tests.support.thorough import tries
 
 TARGET_STATES, SHARDS = tries(300, thorough=2_500), tries(4, thorough=8)
-TARGET_COMPACTION_STATES = tries(200, thorough=400)
+TARGET_COMPACTION_STATES = tries(200, thorough=4_000)
 
 
 @pytest.fixture(autouse=True)

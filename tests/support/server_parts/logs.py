@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Any
 from uuid import UUID
 
-from kcli_protocol.records import build
+from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import Record
 from kcli_server.log.log_loader import NO_CHECKPOINT, LogCheckpoint
 from kcli_server.log.log_owner import LogContext
@@ -143,6 +143,23 @@ def content(log: PartitionLog) -> bytes:
         data += part.data
         offset = part.next_offset
     return bytes(data)
+
+
+def stored_records(log: PartitionLog, *, hides_aborted: bool = False) -> list[Record]:
+    """The records from the log's start on. `hides_aborted` skips markers and aborted records, as a consumer does."""
+    stored, offset = list[Record](), log.log_start_offset
+    while (part := log.read(offset, 400, log.leo)).data:
+        aborted = log.aborted_transactions(offset, part.next_offset)
+        for at, head in batch.headers(part.data):
+            batch.verify(part.data, at)
+            is_aborted = any(
+                txn.producer_id == head.producer_id and txn.first_offset <= head.last_offset <= txn.last_offset
+                for txn in aborted
+            )
+            if not (hides_aborted and (head.is_control or is_aborted)):
+                stored += body.of_batch(part.data, at)
+        offset = part.next_offset
+    return [record for record in stored if record.offset >= log.log_start_offset]
 
 
 def at_time(log: PartitionLog, timestamp: int) -> FoundOffset | None:
