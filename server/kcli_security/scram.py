@@ -6,8 +6,10 @@ Source: RFC 5802 and 7677; KIP-84, KIP-48 (delegation tokens).
 import base64
 import hashlib
 import hmac
+import threading
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
+from functools import lru_cache
 from typing import NamedTuple
 
 from kcli_security.security_error import SecurityError
@@ -21,6 +23,8 @@ MAX_ITERATIONS = 16_384
 MAX_CLIENT_ITERATIONS = 1_000_000  # a client rejects more, to limit its work
 
 Conversation = Generator[bytes, bytes, None]
+
+_deriving = threading.Lock()  # simultaneous logins wait for the first derivation instead of repeating it
 
 
 class Credential(NamedTuple):
@@ -67,7 +71,8 @@ def client(algorithm: str, user: str, password: str, nonce: Callable[[], str], *
     first = f"n={user.replace('=', '=3D').replace(',', '=2C')},r={client_nonce}{',tokenauth=true' if token else ''}"
     server_first = yield f"n,,{first}".encode()
     full_nonce, salt, iterations = _parse_server_first(server_first, client_nonce)
-    salted = hashlib.pbkdf2_hmac(algorithm, password.encode(), salt, iterations)
+    with _deriving:
+        salted = _salted_password(algorithm, password, salt, iterations)
     without_proof = f"c=biws,r={full_nonce}"
     signed = f"{first},".encode() + server_first + f",{without_proof}".encode()
     client_key = _mac(algorithm, salted, b"Client Key")
@@ -77,6 +82,12 @@ def client(algorithm: str, user: str, password: str, nonce: Callable[[], str], *
     expected = b"v=" + base64.b64encode(_mac(algorithm, _mac(algorithm, salted, b"Server Key"), signed))
     if not hmac.compare_digest(server_final, expected):
         raise SecurityError("The broker could not prove that it knows the password, so it is not trusted")
+
+
+@lru_cache(maxsize=16)
+def _salted_password(algorithm: str, password: str, salt: bytes, iterations: int) -> bytes:
+    """This is slow by design, and all brokers of a cluster send the same salt for a user."""
+    return hashlib.pbkdf2_hmac(algorithm, password.encode(), salt, iterations)
 
 
 def _parse_server_first(message: bytes, client_nonce: str) -> tuple[str, bytes, int]:

@@ -3,6 +3,8 @@
 import base64
 import hashlib
 import hmac
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import pytest
 
@@ -44,6 +46,24 @@ def test_scram_client_rejects_an_invalid_server_first_message(server_first: str)
     next(conversation)
     with pytest.raises(SecurityError, match="SCRAM"):
         conversation.send(server_first.encode())
+
+
+def test_scram_client_derives_its_keys_once_for_each_password_and_salt() -> None:
+    def proof(algorithm: str, password: str, parameters: str) -> bytes:
+        conversation = scram.client(algorithm, "user", password, lambda: "mine")
+        next(conversation)
+        return conversation.send(f"r=mine-yours,{parameters}".encode())
+
+    logins = [
+        ("sha256", "crayon", "s=AAAA,i=4096"),
+        ("sha512", "crayon", "s=AAAA,i=4096"),
+        ("sha256", "chalk", "s=AAAA,i=4096"),
+        ("sha256", "crayon", "s=BBBB,i=4096"),
+        ("sha256", "crayon", "s=AAAA,i=4097"),
+    ]
+    with mock.patch("hashlib.pbkdf2_hmac", wraps=hashlib.pbkdf2_hmac) as derive, ThreadPoolExecutor(4) as threads:
+        proofs = {*threads.map(lambda login: proof(*login), sorted(logins * 4))}
+    assert derive.call_count == len(proofs) == len(logins)
 
 
 def test_scram_client_rejects_a_wrong_server_signature() -> None:
