@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.connection import Address, Connection
+from kcli.client.transport import sockets
 from kcli.command_line.cluster_names import cluster_name
 from kcli.doctor import plan
 from kcli.doctor import render as doctor
@@ -36,7 +37,10 @@ class MonitoredCluster(NamedTuple):
 
     def connect(self, addresses: Sequence[Address] = ()) -> Admin:
         """Connect to the brokers at `addresses`, or else to the user's bootstrap servers."""
-        return self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))
+        admin = self.client(self.connection._replace(bootstrap=tuple(addresses) or self.connection.bootstrap))
+        if sockets.uses_tls_or_sasl(self.connection.configs):
+            admin.exclude_cpu_time()  # the health checks log in to all brokers meanwhile
+        return admin
 
     def pin_again(self) -> bool:
         """Update the expected cluster id to the id that the bootstrap servers now report.

@@ -65,6 +65,17 @@ class SimAdmin(KafkaAdmin):
 
 @contextlib.contextmanager
 def without_threads():
-    """Imitate a system that allows no threads, on which the client sends its requests one after the other."""
-    with mock.patch.object(threading.Thread, "start", side_effect=RuntimeError("can't start new thread")):
+    """Imitate a system that allows no threads, on which the client sends its requests one after the other.
+
+    Servers that run in other threads can still start theirs.
+    """
+    client_thread = threading.current_thread()
+    real_start = threading.Thread.start
+
+    def start(thread):
+        if threading.current_thread() is client_thread:
+            raise RuntimeError("can't start new thread")
+        real_start(thread)
+
+    with mock.patch.object(threading.Thread, "start", start):
         yield

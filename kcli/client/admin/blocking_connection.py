@@ -17,7 +17,7 @@ from kcli.client.admin.api_codecs import ApiCodec, codec, codec_of
 from kcli.client.connection import Address
 from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.routes import Route
-from kcli.client.transport import cluster_check, request_trace, sockets
+from kcli.client.transport import cluster_check, parallel, request_trace, sockets
 from kcli.client.transport.deadlines import SILENCE_LIMIT_MS, Deadline, in_seconds, receive, send
 from kcli.errors import CONTROLLER_ADDRESS, BrokerError, ConfigurationError, Unreachable
 from kcli.waits import Wait
@@ -85,14 +85,17 @@ class BlockingConnection:
         *,
         expected: cluster_check.ExpectedBroker | None = None,
         pin: ClusterPin | None = None,
+        timeout_clock: Clock | None = None,
     ) -> None:
         """Connect within `connect_s`, and negotiate within `timeout_s`.
 
-        expected  the broker that must be at this address; None: any broker
-        raises    Unreachable, WrongBroker, ConfigurationError, WrongRule
+        expected       the broker that must be at this address; None: any broker
+        timeout_clock  measures the timeouts; None: the clock of `ports`
+        raises         Unreachable, WrongBroker, ConfigurationError, WrongRule
         """
         self.address = address
         self._clock = ports.clock
+        self._timeout_clock = timeout_clock or ports.clock
         self._sleep = ports.sleep
         self._idle_s = _idle_s(configs)
         # The second time is when a quota lets the broker read again.
@@ -100,23 +103,58 @@ class BlockingConnection:
         self._client_id = sockets.client_id(configs)
         self._correlation = 0
         self.is_identified = False  # the broker has shown that it belongs to the pinned cluster
+        self.broker: int | None = None  # the id that a client has accepted this connection for
         self._configs = configs
         self._pin = pin = pin or ClusterPin()
         self._max_in_flight_bytes = MAX_IN_FLIGHT_BYTES
         has_check = pin.has_broker_check
-        self._socket, lifetime_ms, versions = sockets.open_session(address, configs, connect_s, pin)
+        self._socket, lifetime_ms, versions = sockets.open_session(
+            address, configs, connect_s, pin, self._timeout_clock
+        )
         self._session_ends_s = self._clock() + RENEWED * lifetime_ms / 1000 if lifetime_ms else math.inf
+        self._negotiate(expected, timeout_s, versions, has_check=has_check)
+        OPEN_CONNECTIONS.add(self)
+
+    def take_over(self, timeout_s: float, expected: cluster_check.ExpectedBroker | None, pin: ClusterPin) -> None:
+        """Negotiate again for another client, which thus notices a silent or wrong broker as on a new connection."""
+        if pin is not self._pin:
+            self._pin = pin
+            self.is_identified = False
+            self.broker = None
+        self._negotiate(expected, timeout_s, None, has_check=cluster_check.is_supported(self.versions))
+
+    def is_negotiated_for(self, broker: int | None, pin: ClusterPin) -> bool:
+        """Whether a client with this pin has accepted the connection for this broker; None: for any broker."""
+        return pin is self._pin and broker in (None, self.broker)
+
+    def _negotiate(
+        self,
+        expected: cluster_check.ExpectedBroker | None,
+        timeout_s: float,
+        versions: Mapping[int, tuple[int, int]] | None,
+        *,
+        has_check: bool,
+    ) -> None:
+        """Verify the broker, and request its API versions unless they are given. A failure closes the connection.
+
+        has_check  whether the broker probably supports `cluster_check.check_broker`
+        """
+        address = self.address
+        configs = self._configs
+        pin = self._pin
+        is_verified = False
         step = sockets.API_VERSIONS
         try:
             if expected and has_check:
                 versions = self._check_broker(expected, timeout_s)
+                is_verified = versions is not None
             self.versions = versions or self._request_versions(timeout_s)
             pin.reached_addresses.add(address)
             if expected and not has_check and cluster_check.is_supported(self.versions):
-                self._check_broker(expected, timeout_s)
-            if expected and not self.is_identified:
+                is_verified = self._check_broker(expected, timeout_s) is not None
+            if expected and not is_verified:
                 step = "DescribeConfigs"
-                deadline = Deadline(timeout_s, self._clock)
+                deadline = Deadline(timeout_s, self._timeout_clock)
                 cluster_check.check_rule(self._socket, expected, self.versions, configs, pin, deadline)
         except OSError as error:
             self.close()
@@ -129,13 +167,14 @@ class BlockingConnection:
         is_fixed = any(self.versions.get(key, (0, 0))[1] >= version for key, version in PIPELINING_WITH_TLS.items())
         if sockets.uses_tls(configs) and not is_fixed:
             self._max_in_flight_bytes = 0
-        OPEN_CONNECTIONS.add(self)
 
     def _check_broker(
         self, expected: cluster_check.ExpectedBroker, timeout_s: float
     ) -> Mapping[int, tuple[int, int]] | None:
         """Verify the broker's identity, and return its API versions; None if it is too old for the check."""
-        response = cluster_check.check_broker(self._socket, expected, self._client_id, Deadline(timeout_s, self._clock))
+        response = cluster_check.check_broker(
+            self._socket, expected, self._client_id, Deadline(timeout_s, self._timeout_clock)
+        )
         if response is None:
             return None
         self.is_identified = True
@@ -160,6 +199,13 @@ class BlockingConnection:
         except OSError as error:
             return isinstance(error, BlockingIOError) or type(error).__name__ == "SSLWantReadError"
         return False
+
+    @property
+    def is_throttled(self) -> bool:
+        return self._clock() < self._throttled_until_s
+
+    def certificate_expiry_ms(self) -> int | None:
+        return sockets.certificate_expiry_ms(self._socket) if sockets.uses_tls(self._configs) else None
 
     @property
     def named(self) -> str:
@@ -254,7 +300,7 @@ class BlockingConnection:
     ) -> None:
         """Send a frame for each body, and append the body of each response to `responses` when it arrives."""
         start_s = self._clock()
-        deadline = Deadline(timeout_s, self._clock, limit_s)
+        deadline = Deadline(timeout_s, self._timeout_clock, limit_s)
         self._wait_for_quota(timeout_s)
         header_version = api.header_versions(key, version)[1]
         error_class: type[ConnectionBroken] = RequestNotSent
@@ -314,6 +360,11 @@ class BlockingConnection:
             )
         if wait_s > 0:
             self._sleep(wait_s)
+
+
+def are_descriptors_scarce() -> bool:
+    """Whether the connections of all admin clients take over half of the file descriptors."""
+    return len(OPEN_CONNECTIONS) > parallel.descriptor_limit() // 2
 
 
 def _idle_s(configs: Mapping[str, str]) -> float:

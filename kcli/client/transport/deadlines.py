@@ -41,6 +41,9 @@ class Deadline:
             raise TimeoutError("the time is over")
         return left_s
 
+    def has_passed(self) -> bool:
+        return self._clock() >= min(self._end_s, self._latest_end_s)
+
     def postpone(self, seconds: float) -> None:
         """Extend the deadline by time that was not spent waiting for the peer."""
         self._end_s += seconds
@@ -59,7 +62,7 @@ def send(connected: socket.socket, data: bytes, deadline: Deadline) -> None:
     """Send all of `data`. Raises TimeoutError, OSError."""
     remaining = memoryview(data)
     while remaining:
-        remaining = remaining[_call_until(deadline, connected, connected.send, remaining) :]
+        remaining = remaining[call_until(deadline, connected, connected.send, remaining) :]
 
 
 def receive(connected: socket.socket, size: int, deadline: Deadline) -> bytearray:
@@ -69,7 +72,7 @@ def receive(connected: socket.socket, size: int, deadline: Deadline) -> bytearra
     """
     received = bytearray()
     while len(received) < size:
-        chunk = _call_until(deadline, connected, connected.recv, min(size - len(received), PORTION_BYTES))
+        chunk = call_until(deadline, connected, connected.recv, min(size - len(received), PORTION_BYTES))
         if not chunk:
             raise ConnectionError("the connection was closed")
         received += chunk
@@ -77,17 +80,16 @@ def receive(connected: socket.socket, size: int, deadline: Deadline) -> bytearra
     return received
 
 
-def _call_until(
-    deadline: Deadline, connected: socket.socket, method: Callable[[Any], Result], argument: object
+def call_until(
+    deadline: Deadline, connected: socket.socket, method: Callable[..., Result], *arguments: object
 ) -> Result:
     """Call a blocking method of a socket, so that both the deadline and Ctrl-C end it."""
     while True:
-        left_s = deadline.left_s()
-        connected.settimeout(min(left_s, LONGEST_WAIT_S))
+        connected.settimeout(min(deadline.left_s(), LONGEST_WAIT_S))
         try:
-            return method(argument)
+            return method(*arguments)
         except TimeoutError as error:
-            if error.errno or left_s <= LONGEST_WAIT_S:  # with an errno, the system has closed the connection
+            if error.errno or deadline.has_passed():  # with an errno, the system has closed the connection
                 raise
 
 

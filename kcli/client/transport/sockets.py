@@ -18,7 +18,7 @@ from kcli.client.connection.cluster_pin import ClusterPin
 from kcli.client.connection.properties import advice_on_value
 from kcli.client.connection.routes import GUIDE, Route, format_address
 from kcli.client.transport import request_trace
-from kcli.client.transport.deadlines import Deadline, receive, send
+from kcli.client.transport.deadlines import Deadline, call_until, receive, send
 from kcli.errors import (
     AuthenticationUnavailable,
     ConfigurationError,
@@ -71,11 +71,15 @@ class Session(NamedTuple):
 
 @interruptible
 def open_session(
-    address: Address, configs: Mapping[str, str], timeout_s: float, pin: ClusterPin | None = None
+    address: Address,
+    configs: Mapping[str, str],
+    timeout_s: float,
+    pin: ClusterPin | None = None,
+    clock: Callable[[], float] = time.monotonic,
 ) -> Session:
     """Open, encrypt and authenticate a connection within `timeout_s`, which remains its timeout.
 
-    The timeout does not cover requests for tokens and Kerberos tickets, which have separate timeouts.
+    The timeout does not cover key derivation, or requests for tokens and Kerberos tickets, which have their own.
 
     pin     what earlier connections have shown; with a recent broker, SASL needs no ApiVersions request
     raises  Unreachable: rejected, unknown host, no response, closed (HungUp)
@@ -88,12 +92,12 @@ def open_session(
             f"security.protocol: {protocol} is not one of {', '.join(PROTOCOLS)}", advice_on_value(protocol)
         )
     if protocol == "PLAINTEXT":
-        session = _session(protocol, address, configs, timeout_s, pin)
+        session = _session(protocol, address, configs, timeout_s, pin, clock)
     else:
         from kcli_security.security_error import ProviderUnavailable, SecurityError  # as below
 
         try:
-            session = _session(protocol, address, configs, timeout_s, pin)
+            session = _session(protocol, address, configs, timeout_s, pin, clock)
         except ProviderUnavailable as error:
             raise AuthenticationUnavailable(error.message, error.advice) from error
         except SecurityError as error:
@@ -104,13 +108,20 @@ def open_session(
     return session
 
 
-def _session(protocol: str, address: Address, configs: Mapping[str, str], timeout_s: float, pin: ClusterPin) -> Session:
+def _session(
+    protocol: str,
+    address: Address,
+    configs: Mapping[str, str],
+    timeout_s: float,
+    pin: ClusterPin,
+    clock: Callable[[], float],
+) -> Session:
     route = Route(configs)
     server_name = route.server_name(address)
     sasl_exchange = _start_sasl(configs, server_name) if protocol.startswith("SASL") else None
     tls_context = _tls_context(configs) if protocol.endswith("SSL") else None
     buffer_sizes = _buffer_sizes(configs)
-    deadline = Deadline(timeout_s)
+    deadline = Deadline(timeout_s, clock)
 
     def prepare(opened: socket.socket) -> socket.socket:
         for option, size in buffer_sizes.items():
@@ -174,8 +185,23 @@ def wrong_advertised_address(
     )
 
 
+def uses_tls_or_sasl(configs: Mapping[str, str]) -> bool:
+    return configs.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT"
+
+
 def uses_tls(configs: Mapping[str, str]) -> bool:
     return configs.get("security.protocol", "").upper().endswith("SSL")
+
+
+def certificate_expiry_ms(connected: socket.socket) -> int | None:
+    """When the peer's certificate expires; None without TLS, or if the peer has reset the connection."""
+    import ssl  # slow to import
+
+    try:
+        certificate = connected.getpeercert() if isinstance(connected, ssl.SSLSocket) else None
+    except OSError:
+        return None
+    return round(ssl.cert_time_to_seconds(str(certificate["notAfter"])) * 1000) if certificate else None
 
 
 def client_id(configs: Mapping[str, str]) -> str:
@@ -307,8 +333,7 @@ def _start_tls(connected: "ssl.SSLSocket", address: Address, deadline: Deadline)
 
     host, port = address
     try:
-        connected.settimeout(deadline.left_s())  # for the whole handshake
-        connected.do_handshake()
+        call_until(deadline, connected, connected.do_handshake)
     except TimeoutError as error:
         raise Unreachable(f"The broker at {host}:{port} did not answer the TLS handshake in time") from error
     except (ConnectionError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
@@ -383,7 +408,9 @@ def _authenticate(
                     reason=reason,
                 )
             lifetime_ms = response.session_lifetime_ms
-            auth_bytes = conversation.send(response.auth_bytes)
+            start_s = time.monotonic()
+            auth_bytes = conversation.send(response.auth_bytes)  # this may derive SCRAM's keys
+            deadline.postpone(time.monotonic() - start_s)
     except StopIteration:
         return Session(connected, lifetime_ms, versions)
     except TimeoutError as error:

@@ -102,6 +102,7 @@ class LogCluster:
         self.nodes = [ScriptedBroker(self._handlers(node), versions, slack_s=slack_s) for node in range(nodes)]
         self.advertised = [node.address for node in self.nodes]  # the addresses reported in Metadata
         self.cluster_id = "c"
+        self.metadata_offset = -1  # reported with `checks_clients`
         self.racks: dict[int, str] = {}
         self._open = ExitStack()
 
@@ -161,7 +162,7 @@ class LogCluster:
         }
 
         if self._checks_clients:
-            handlers["ApiVersions"] = lambda request: _api_versions(node, request, handlers)
+            handlers["ApiVersions"] = lambda request: _api_versions(node, request, handlers, self.metadata_offset)
         if self.session_ms:
             handlers["SaslHandshake"] = lambda request: SaslHandshakeResponse(mechanisms=("PLAIN",))
             handlers["SaslAuthenticate"] = lambda request: SaslAuthenticateResponse(session_lifetime_ms=self.session_ms)
@@ -314,7 +315,12 @@ class LogCluster:
         return next(later, -1)
 
 
-def _api_versions(node: int, request: ApiVersionsRequest, names: Iterable[str]) -> ApiVersionsResponse:
+def _api_versions(
+    node: int, request: ApiVersionsRequest, names: Iterable[str], metadata_offset: int
+) -> ApiVersionsResponse:
     if request.node_id not in (-1, node):
         return ApiVersionsResponse(error_code=REBOOTSTRAP_REQUIRED)
-    return ApiVersionsResponse(api_keys=[ApiVersion(KEYS[name], *api.served_versions(KEYS[name])) for name in names])
+    return ApiVersionsResponse(
+        api_keys=[ApiVersion(KEYS[name], *api.served_versions(KEYS[name])) for name in names],
+        finalized_features_epoch=metadata_offset,
+    )

@@ -10,6 +10,7 @@ after the session_lifetime_ms. The next `away` connections are closed immediatel
 import contextlib
 import math
 import socket
+import ssl
 import struct
 import threading
 import time
@@ -37,6 +38,7 @@ class ScriptedBroker:
         self._versions = {KEYS[name]: range_ for name, range_ in spoken.items()}
         self.requests: list[tuple[str, int, Any]] = []  # name, version, message
         self.away = 0
+        self.tls_context: ssl.SSLContext | None = None
         self.send: Callable[[str, socket.socket, bytes], None] = lambda name, peer, frame: peer.sendall(frame)
         self.connections = 0  # total accepted so far
         self._listener = socket.create_server(("127.0.0.1", 0))
@@ -86,12 +88,16 @@ class ScriptedBroker:
 
     def _serve(self, connection: socket.socket) -> None:
         try:
-            with connection:
+            with connection, self._secure(connection) as peer:
                 end = math.inf
-                while end := self._serve_request(connection, end):
+                while end := self._serve_request(peer, end):
                     pass
         except OSError:
             return  # the test ended, or the client hung up
+
+    def _secure(self, connection: socket.socket) -> socket.socket:
+        """TLS gets a duplicate of the socket, so that `hang_up` can use the original in another thread."""
+        return self.tls_context.wrap_socket(connection.dup(), server_side=True) if self.tls_context else connection
 
     def _serve_request(self, connection: socket.socket, end: float) -> float:
         """Serve one request. Return the session's expiry time, or 0 if the connection is to be closed."""
@@ -136,9 +142,10 @@ def _receive_exactly(connection: socket.socket, size: int) -> bytes:
 
     MSG_WAITALL is not enough, because a paused process gets a short read.
     """
+    flags = 0 if isinstance(connection, ssl.SSLSocket) else socket.MSG_WAITALL
     received = b""
     while len(received) < size:
-        more = connection.recv(size - len(received), socket.MSG_WAITALL)
+        more = connection.recv(size - len(received), flags)
         if not more:
             return b""
         received += more
