@@ -1,4 +1,4 @@
-"""Play many seeds of both campaigns on the model, and check the guard in every state of one partition.
+"""Play many seeds of three campaigns on the model, and check the guard in every state of one partition.
 
 --seed S plays only that seed, and explains its failure.
 
@@ -18,6 +18,7 @@ from tests.campaigns.reassignments.every_state.controllers import CONTROLLERS, r
 from tests.campaigns.reassignments.every_state.rules import check_healthy_cluster, check_states
 from tests.campaigns.reassignments.layouts import SIZES
 from tests.campaigns.reassignments.maintenance import Maintenance
+from tests.campaigns.reassignments.reports.typed_plans import TypedPlans
 
 
 def size_of(seed):
@@ -34,13 +35,14 @@ def main():
     parser.add_argument("--first", type=int, default=0)
     parser.add_argument("--seed", type=int)
     parser.add_argument("--size", choices=SIZES, help="default: by the seed")
-    parser.add_argument("--only", choices=["plans", "maintenance", "guard"])
+    parser.add_argument("--only", choices=["plans", "maintenance", "reports", "guard"])
     parser.add_argument("--brokers", type=int, default=4, help="for the states of the guard")
     options = parser.parse_args()
     seeds = range(options.first, options.first + options.seeds) if options.seed is None else [options.seed]
     campaigns = {
         "plans": lambda seed, home: Campaign(seed, options.size or size_of(seed), home),
         "maintenance": Maintenance,
+        "reports": TypedPlans,
     }
     names = [name for name in campaigns if options.only in (None, name)]
     failures = [play(name, campaigns[name], seeds, explains=options.seed is not None) for name in names]

@@ -296,7 +296,8 @@ class ModelCluster:
         """Let a new replica catch up ahead of the others."""
         self._resize(partition.logs[broker], partition.size)
         partition.isr = (*partition.isr, broker)
-        self._complete(partition)
+        if partition.is_moving:
+            self._complete(partition)
 
     def _refill(self, seconds):
         for tp, broker in sorted(self.refilling):

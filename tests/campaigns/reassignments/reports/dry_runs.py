@@ -1,0 +1,108 @@
+"""A dry run lists every move and config that its run changes, and no others."""
+
+import re
+
+from tests.campaigns.reassignments.reports.known_faults import KnownFault
+
+
+def check_moves(step):
+    assert step.result.exit_code or not step.dry_run.exit_code, f"only the dry run of {step.action} fails"
+    cancellations = _planned(r"cancel the move of (\S+)", step)
+    assert cancellations <= {*map(str, step.cancelled | step.rejected)}, f"{step.action} omits a planned cancellation"
+    adopted = step.before.on_their_way(step.targets)
+    # A run also cancels its own moves, if it has waited in vain for a broker.
+    own_moves = adopted | step.accepted if step.action in ("apply", "rollback") else set()
+    assert cancellations >= {*map(str, step.cancelled - own_moves)}, "a dry run omits a cancellation"
+    started = step.accepted.intersection(step.targets, step.before.resting) - step.before.in_place(step.targets)
+    assert _planned(r"move (\S+) from", step) >= {*map(str, started)}, "a dry run omits a move"
+    with_leader = {tp for tp in adopted if step.before.leaders[tp] is not None}
+    assert not with_leader & step.dry_run.partitions_after("cannot be copied"), "a preview denies a copy from a leader"
+
+
+def check_configs(step):
+    """Compare the brokers and topics whose configs have changed with those of the dry run. Yields the known faults."""
+    changed_places = {place for (place, _), _ in step.before.configs.items() ^ step.after.configs.items()}
+    listed_places = _planned("clear the throttle of (.*)", step)
+    if _planned("(clear the throttles)", step):  # `cancel` and `stop` have one line for all places
+        return
+    for place in sorted(changed_places - listed_places):
+        if not ("Throttle: " in step.dry_run.errors and place in _places_to_throttle(step)):
+            yield _explain_unlisted(place, step)
+    if not (step.is_interrupted or step.rejected - _uncancellable(step)):
+        throttled_places = {place for place, _ in step.after.configs}
+        for place in sorted(listed_places & throttled_places - changed_places):
+            yield _explain_unchanged(place, step)
+
+
+def _explain_unlisted(place, step):
+    if step.action == "execute":
+        has_copies = any(not brokers <= step.before.origins[tp] for tp, brokers in step.targets.items())
+        if not has_copies and place in _places_to_throttle(step):
+            return KnownFault.UNLISTED_WITHOUT_COPIES
+    elif place in _places_of(_uncancellable(step) - step.after.destinations.keys(), step.before):
+        return KnownFault.UNLISTED_AFTER_ARRIVAL
+    elif step.action == "stop":
+        if not step.cancelled and (_uncancellable(step) or place in _places_of_earlier_plans(step)):
+            return KnownFault.UNLISTED_LEFTOVERS
+    elif step.action in ("apply", "rollback") and place in _places_of_earlier_plans(step):
+        return KnownFault.UNLISTED_LEFTOVERS
+    raise AssertionError(f"the dry run of {step.action} omits a change of {place}")
+
+
+def _explain_unchanged(place, step):
+    uncancellable = _uncancellable(step)
+    throttled = {tp for tp in uncancellable if tp in step.before.throttled}
+    certain_to_stay = _places_of(throttled, step.before) - _topics_of(step.targets.keys() - uncancellable)
+    assert place not in certain_to_stay, f"despite an uncancellable move, a dry run clears the throttle of {place}"
+    if place in _places_of(step.after.destinations, step.after) | _brokers(step.after.dead):
+        return KnownFault.THROTTLE_IN_USE
+    assert step.action != "verify", f"verify keeps the throttle of {place}"
+    assert _has_earlier_value(place, step), f"{step.action} keeps the throttle of {place}"
+    return KnownFault.THROTTLE_AS_BEFORE
+
+
+def _has_earlier_value(place, step):
+    """Whether a config has the value that a plan has found there, or one that the other machine has set."""
+    claims = [(key, claim) for entry in step.journal for key, claim in entry.claims.items() if _place(key) == place]
+    values = [(step.before.configs.get((place, key.config)), claim) for key, claim in claims]
+    return any(value == claim.original or value != claim.value for value, claim in values)
+
+
+def _places_of_earlier_plans(step):
+    """Return where other entries than the one that the command continues or undoes have left a throttle."""
+    own_places, other_places = set(), set()
+    for entry in step.journal:
+        (own_places if entry.id in step.own_entries else other_places).update(map(_place, entry.claims))
+    return other_places - own_places
+
+
+def _planned(pattern, step):
+    """Return what `pattern` captures in the planned changes. `verify` lists them on standard error."""
+    changes = [*step.dry_run.data.get("wouldChange", ()), *re.findall(r"(?m)^Would (.*)\.$", step.dry_run.errors)]
+    return {match[1] for change in changes if (match := re.match(pattern, change))}
+
+
+def _uncancellable(step):
+    return step.dry_run.partitions_after("Cannot cancel")
+
+
+def _places_to_throttle(step):
+    """Return the places for which the preview states one rate. Like Kafka's tool, `execute` includes all moves."""
+    partitions = {*step.targets, *(step.before.destinations if step.action == "execute" else ())}
+    return _places_of(partitions, step.before) | _brokers(set().union(*step.targets.values()))
+
+
+def _places_of(partitions, cluster):
+    return _topics_of(partitions) | _brokers(broker for tp in partitions for broker in cluster.replicas[tp])
+
+
+def _topics_of(partitions):
+    return {f"topic {topic}" for topic, _ in partitions}
+
+
+def _brokers(ids):
+    return {f"broker {broker}" for broker in ids}
+
+
+def _place(key):
+    return f"{key.kind} {key.name}"

@@ -1,0 +1,22 @@
+"""The faults that the campaign counts instead of failing. docs/reference/reassignment.md describes each.
+
+No check covers these documented limits:
+
+- A plan stays "started" after it was replaced, or cancelled in parts. That is a lag, and no false claim.
+- `apply` can raise the rate of its own job for other moves too. Otherwise, two runs could block each other.
+- A rollback of `demote --end` does not demote the broker again.
+- An interrupted move between log directories can get another machine's rate.
+"""
+
+from enum import Enum
+
+
+class KnownFault(Enum):
+    PARTLY_GIVEN_UP = "cancelled plans of which apply has left a move"
+    EXTRA_REPLICAS = "done partitions with extra replicas"
+    THROTTLE_IN_USE = "listed throttles that a move or a dead broker keeps"
+    THROTTLE_AS_BEFORE = "listed throttles that are not the plan's own"
+    UNLISTED_LEFTOVERS = "unlisted throttles of earlier plans"
+    UNLISTED_WITHOUT_COPIES = "unlisted throttles of a plan that copies nothing"
+    UNLISTED_AFTER_ARRIVAL = "unlisted throttles of an uncancellable move that ends in time"
+    RATE_OF_NO_RUN = "runs that keep the low rate of an earlier job for each other"
