@@ -16,6 +16,7 @@ from kcli.reassignments.rules.partition_status import partitions_of, replicas_if
 from kcli.reassignments.runs import live_entry, render_runs, stopping
 from kcli.reassignments.runs.decisions.cancellations import below_min_isr_if_cancelled
 from kcli.reassignments.runs.decisions.entries import Entries, previous_orders
+from kcli.reassignments.runs.decisions.reasons import Explanation
 from kcli.reassignments.runs.journal import recent_entries
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.runs.output import with_kafka_errors
@@ -101,7 +102,7 @@ def _preview_cancellations(admin: Admin, moves: Collection[Reassignment]) -> dic
     return rejections
 
 
-def _order_notes(reasons: Mapping[TopicPartition, str], history: Entries) -> Iterator[str]:
+def _order_notes(reasons: Mapping[TopicPartition, Explanation], history: Entries) -> Iterator[str]:
     """Explain why some partitions have not got their order back. The controller rejects an order with a cordon."""
     others = dict(reasons)
     for entry in history:

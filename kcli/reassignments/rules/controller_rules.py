@@ -6,6 +6,7 @@ Source: KafkaController (ZooKeeper); ReplicationControlManager and PartitionReas
 """
 
 from collections.abc import Collection, Sequence
+from enum import StrEnum
 from typing import NamedTuple
 
 from kcli.brokers.plan.features import FIRST_LEVEL_OF_4_3, FIRST_LEVEL_OF_4_4
@@ -25,15 +26,20 @@ class Controller(NamedTuple):
     unregistered: Collection[int] = ()
 
 
+class BrokerState(StrEnum):
+    NOT_ALIVE = "not alive"
+    CORDONED = "cordoned"
+    NOT_REGISTERED = "not registered"
+
+
 class Obstacle(NamedTuple):
     """A broker that keeps a reassignment from ending.
 
-    state        "not alive", "cordoned" or "not registered"
     is_rejected  whether the controller rejects the request; otherwise it accepts it, and waits for the broker
     """
 
     broker: int
-    state: str
+    state: BrokerState
     is_rejected: bool
 
     def __str__(self) -> str:
@@ -61,14 +67,14 @@ def find_obstacle(controller: Controller, replicas: Sequence[int], target: Seque
     release = controller.release
     for broker in sorted(target):
         if broker in controller.unregistered and release is not Release.ZOOKEEPER:
-            return Obstacle(broker, "not registered", is_rejected=True)
+            return Obstacle(broker, BrokerState.NOT_REGISTERED, is_rejected=True)
         if broker in controller.cordoned and release is not Release.KRAFT_4_3:
-            return Obstacle(broker, "cordoned", is_rejected=True)
+            return Obstacle(broker, BrokerState.CORDONED, is_rejected=True)
         if broker not in controller.alive and broker not in replicas and release is Release.ZOOKEEPER:
-            return Obstacle(broker, "not alive", is_rejected=True)
+            return Obstacle(broker, BrokerState.NOT_ALIVE, is_rejected=True)
     for broker in awaited_replicas(release, replicas, target):
         if broker not in controller.alive:
-            return Obstacle(broker, "not alive", is_rejected=False)
+            return Obstacle(broker, BrokerState.NOT_ALIVE, is_rejected=False)
     return None
 
 

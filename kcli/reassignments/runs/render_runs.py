@@ -9,6 +9,7 @@ from kcli.errors import BrokerError, few_of
 from kcli.reassignments.model import ReplicaMove
 from kcli.reassignments.render import amount_to_copy
 from kcli.reassignments.rules.broker_health import brokers_text
+from kcli.reassignments.runs.decisions.reasons import Explanation, Reason
 from kcli.reassignments.runs.decisions.waits import Wait
 from kcli.text.tables import is_on_terminal, table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
@@ -20,6 +21,15 @@ MAX_NAMED = 10  # partitions in a line
 MAX_ROWS = 20  # of a table or message with a line for each partition
 MAX_TERMINAL_ROWS = 10  # a preview has to fit 24 lines
 LISTING_ADVICE = "To list all, add '--dry-run | cat'."
+REASON_TEXTS = {
+    Reason.TOPIC_DELETED: "the topic does not exist",
+    Reason.TOPIC_REPLACED: "the topic was deleted and created again",
+    Reason.MOVE_VANISHED: "The reassignment was cancelled before it completed.",
+    Reason.MOVED_BY_OTHERS: "Somebody else has changed the replicas or is reassigning them.",
+    Reason.ONLY_ORDER_LEFT: "only the order of the replicas is left to change",
+    Reason.MOVE_HAD_ENDED: "the reassignment had already finished",
+    Reason.NO_SUCH_PARTITION: "the topic has no such partition",
+}
 
 
 def names(partitions: Sequence[TopicPartition]) -> str:
@@ -207,15 +217,19 @@ def halted(moving: Sequence[TopicPartition], *, start: str, throttled: bool) -> 
     return f"{start}Still moving{', with the throttle' if throttled else ''}: {names(moving)}."
 
 
-def _by_reason(reasons: Mapping[TopicPartition, str]) -> list[tuple[str, str]]:
+def explain(reason: Explanation) -> str:
+    return REASON_TEXTS[reason] if isinstance(reason, Reason) else reason
+
+
+def _by_reason(reasons: Mapping[TopicPartition, Explanation]) -> list[tuple[str, str]]:
     """Group partitions by reason, as (reason, formatted partition list) pairs."""
     partitions: dict[str, list[TopicPartition]] = {}
     for partition in sorted(reasons):
-        partitions.setdefault(without_java_object(reasons[partition]), []).append(partition)
+        partitions.setdefault(without_java_object(explain(reasons[partition])), []).append(partition)
     return [(reason, names(partitions[reason])) for reason in partitions]
 
 
-def skipped_partitions(reasons: Mapping[TopicPartition, str]) -> list[str]:
+def skipped_partitions(reasons: Mapping[TopicPartition, Explanation]) -> list[str]:
     return [f"Skipped {partitions}: {reason}." for reason, partitions in _by_reason(reasons)]
 
 
@@ -223,7 +237,7 @@ def not_elected(reasons: Mapping[TopicPartition, str]) -> list[str]:
     return [f"The leaders of {partitions} were not changed: {reason}" for reason, partitions in _by_reason(reasons)]
 
 
-def failures(reasons: Mapping[TopicPartition, str]) -> tuple[str, ...]:
+def failures(reasons: Mapping[TopicPartition, Explanation]) -> tuple[str, ...]:
     return tuple(f"{partitions}: {reason}" for reason, partitions in _by_reason(reasons))
 
 

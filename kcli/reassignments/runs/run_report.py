@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from kcli.client.model import TopicPartition
 from kcli.reassignments import render
 from kcli.reassignments.runs import render_runs
-from kcli.reassignments.runs.decisions.stages import TOPIC_DELETED
+from kcli.reassignments.runs.decisions.reasons import Reason
 from kcli.reassignments.runs.preparation import PreparedRun
 from kcli.reassignments.runs.run import Run
 from kcli.report import Report
@@ -43,8 +43,14 @@ def run_report(
         "left": [
             render.partition_data(target.topic_partition) for target in targets if target.topic_partition not in done
         ],
-        "failed": [render.partition_data(partition, message=failed[partition]) for partition in sorted(failed)],
-        "skipped": [render.partition_data(partition, message=skipped[partition]) for partition in sorted(skipped)],
+        "failed": [
+            render.partition_data(partition, message=render_runs.explain(failed[partition]))
+            for partition in sorted(failed)
+        ],
+        "skipped": [
+            render.partition_data(partition, message=render_runs.explain(skipped[partition]))
+            for partition in sorted(skipped)
+        ],
         "underReplicated": [render.partition_data(partition) for partition in sorted(state.health.confirmed)],
         "awaited": [
             render.partition_data(partition, brokers=[waits[partition].broker])
@@ -66,6 +72,8 @@ def run_report(
             text = "The plan has nothing to move.\n"
     # A partition that the plan knew, and that was deleted since, has nothing left to move.
     known = prepared.plan.former.keys() | prepared.first.partitions.keys()
-    is_incomplete = any(reason != TOPIC_DELETED or partition not in known for partition, reason in skipped.items())
+    is_incomplete = any(
+        reason is not Reason.TOPIC_DELETED or partition not in known for partition, reason in skipped.items()
+    )
     has_failed = outcome != "done" or is_incomplete or bool(cleared.remaining)
     return Report(text, data, (*render_runs.failures(failed), *failures), has_failed)

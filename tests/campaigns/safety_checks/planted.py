@@ -619,7 +619,7 @@ MOVING = (
     GuardBug(
         name="a-replaced-topic-is-moved",
         file="kcli/reassignments/runs/decisions/stages.py",
-        old="        return TOPIC_REPLACED",
+        old="        return Reason.TOPIC_REPLACED",
         new="        return None",
         harm="a rollback changes the replicas of a new topic with the old name",
         tests=(RUN_TESTS,),

@@ -17,17 +17,10 @@ from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.runs.decisions.cancellations import decide_cancellations
 from kcli.reassignments.runs.decisions.next_batch import NEVER, UNDER_REPLICATED
 from kcli.reassignments.runs.decisions.observation import Observation, partition_sizes
+from kcli.reassignments.runs.decisions.reasons import Reason
 from kcli.reassignments.runs.decisions.round_view import RoundView
 from kcli.reassignments.runs.decisions.run_state import Actions, Decision, Goal, RunState, Submission
-from kcli.reassignments.runs.decisions.stages import (
-    MOVE_VANISHED,
-    ONLY_ORDER_LEFT,
-    Stage,
-    Status,
-    current_target,
-    is_moving_to,
-    status_of,
-)
+from kcli.reassignments.runs.decisions.stages import Stage, Status, current_target, is_moving_to, status_of
 from kcli.reassignments.runs.decisions.starts import Starts, decide_starts, wait_for_recovery
 from kcli.reassignments.runs.decisions.waits import Waits
 from kcli.reassignments.throttles import throttle_claims
@@ -137,9 +130,9 @@ def _after_stages(view: RoundView, statuses: Mapping[TopicPartition, Status], st
         submission = submitted.get(target.topic_partition) or Submission(view.copy(target).relocating)
         submitted[target.topic_partition] = submission._replace(is_confirmed=True)
     for target in stages[Stage.PENDING]:
-        if statuses[target.topic_partition].reason != ONLY_ORDER_LEFT:
+        if statuses[target.topic_partition].reason is not Reason.ONLY_ORDER_LEFT:
             submitted.pop(target.topic_partition, None)
-    unfinished = {partition for partition, status in statuses.items() if status.reason == MOVE_VANISHED}
+    unfinished = {partition for partition, status in statuses.items() if status.reason is Reason.MOVE_VANISHED}
     vanished = state.vanished & unfinished
     if not stages[Stage.MOVING]:
         vanished |= unfinished - state.contradictions.keys() - state.failed.keys() - state.placed

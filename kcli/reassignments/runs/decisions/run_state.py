@@ -9,6 +9,7 @@ from kcli.reassignments.model import MAX_DISK, Replicas
 from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.rules.disk_order import FullDisk
 from kcli.reassignments.runs.decisions.next_batch import Pace
+from kcli.reassignments.runs.decisions.reasons import Explanation
 from kcli.reassignments.runs.decisions.waits import Wait
 from kcli.reassignments.throttles.throttle_claims import ConfigChanges, Throttle
 
@@ -112,7 +113,7 @@ class RunState(NamedTuple):
     write_rates: Mapping[TopicPartition, int] = {}
     submitted: Mapping[TopicPartition, Submission] = {}
     placed: frozenset[TopicPartition] = frozenset()
-    failed: Mapping[TopicPartition, str] = {}
+    failed: Mapping[TopicPartition, Explanation] = {}
     contradictions: Mapping[TopicPartition, Contradiction] = {}
     vanished: frozenset[TopicPartition] = frozenset()
     waiting_since_ms: Mapping[Wait, int] = {}
@@ -178,7 +179,7 @@ class Decision(NamedTuple):
     moving: tuple[Copy, ...] = ()
     left_running: tuple[TopicPartition, ...] = ()
     waiting: tuple[Copy, ...] = ()
-    skipped: Mapping[TopicPartition, str] = {}
+    skipped: Mapping[TopicPartition, Explanation] = {}
     waits: Mapping[Wait, list[TopicPartition]] = {}
     overflows: Mapping[TopicPartition, FullDisk] = {}
     is_finished: bool = False

@@ -11,6 +11,7 @@ from typing import NamedTuple
 from kcli.client.model import ZERO_ID, TopicPartition
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.reassignments.runs.decisions.observation import Observation
+from kcli.reassignments.runs.decisions.reasons import Explanation, Reason
 from kcli.reassignments.runs.decisions.round_view import RoundView
 from kcli.reassignments.runs.decisions.run_state import Contradiction
 
@@ -18,12 +19,13 @@ from kcli.reassignments.runs.decisions.run_state import Contradiction
 SETTLE_MS = 5_000
 SETTLE_ROUNDS = 3
 
-TOPIC_DELETED = "the topic does not exist"
-TOPIC_REPLACED = "the topic was deleted and created again"
-MOVE_VANISHED = "The reassignment was cancelled before it completed."
-MOVED_BY_OTHERS = "Somebody else has changed the replicas or is reassigning them."
-ONLY_ORDER_LEFT = "only the order of the replicas is left to change"
-MOVE_HAD_ENDED = "the reassignment had already finished"
+# Programs that were written for version 1.1 may import these names.
+TOPIC_DELETED = Reason.TOPIC_DELETED
+TOPIC_REPLACED = Reason.TOPIC_REPLACED
+MOVE_VANISHED = Reason.MOVE_VANISHED
+MOVED_BY_OTHERS = Reason.MOVED_BY_OTHERS
+ONLY_ORDER_LEFT = Reason.ONLY_ORDER_LEFT
+MOVE_HAD_ENDED = Reason.MOVE_HAD_ENDED
 
 
 class Stage(Enum):
@@ -42,19 +44,19 @@ class Status(NamedTuple):
     """
 
     stage: Stage
-    reason: str = ""
+    reason: Explanation = ""
     contradiction: Contradiction | None = None
 
 
-def missing_reason(partition: TopicPartition, topic_ids: Mapping[str, str], cluster: Observation) -> str | None:
+def missing_reason(partition: TopicPartition, topic_ids: Mapping[str, str], cluster: Observation) -> Reason | None:
     """Return why a partition of a plan no longer exists; None if it exists."""
     topic_id = cluster.topic_ids.get(partition.topic)
     planned_id = topic_ids.get(partition.topic, ZERO_ID)
     if topic_id is not None and ZERO_ID not in (topic_id, planned_id) and topic_id != planned_id:
-        return TOPIC_REPLACED
+        return Reason.TOPIC_REPLACED
     if partition in cluster.partitions:
         return None
-    return TOPIC_DELETED if topic_id is None else "the topic has no such partition"
+    return Reason.TOPIC_DELETED if topic_id is None else Reason.NO_SUCH_PARTITION
 
 
 def is_moving_to(target: TargetReplicas, cluster: Observation) -> bool:
@@ -116,7 +118,7 @@ def _has_new_replicas_in_sync(target: TargetReplicas, view: RoundView) -> bool:
 def _moving_elsewhere(partition: TopicPartition, view: RoundView) -> Status:
     if partition in view.goal.to_cancel and partition not in view.state.submitted:
         return Status(Stage.TURNING)
-    return Status(Stage.FAILED, MOVED_BY_OTHERS)
+    return Status(Stage.FAILED, Reason.MOVED_BY_OTHERS)
 
 
 def _may_be_relocating(target: TargetReplicas, view: RoundView) -> bool:
@@ -133,24 +135,24 @@ def _status_at_rest(target: TargetReplicas, view: RoundView) -> Status:
     origin = goal.origins.get(partition, ())
     has_target_brokers = {*replicas} == {*target.replicas}
     if not has_target_brokers and {*replicas} not in ({*origin}, {*goal.to_cancel.get(partition, ())}):
-        return _once_settled(partition, Status(Stage.FAILED, MOVED_BY_OTHERS), view)
+        return _once_settled(partition, Status(Stage.FAILED, Reason.MOVED_BY_OTHERS), view)
     if not goal.may_copy and (view.misplaced(target) or not has_target_brokers):
-        return Status(Stage.SKIPPED, MOVE_HAD_ENDED)
+        return Status(Stage.SKIPPED, Reason.MOVE_HAD_ENDED)
     is_demoted = not goal.demoted.isdisjoint(replicas)
     submission = view.state.submitted.get(partition)
     if has_target_brokers and replicas != target.replicas:
         if is_demoted:
-            return Status(Stage.PENDING, ONLY_ORDER_LEFT)
+            return Status(Stage.PENDING, Reason.ONLY_ORDER_LEFT)
         if submission is not None and {*replicas} != {*origin}:
             if submission.replicas and submission.replicas != replicas:
-                return _once_settled(partition, Status(Stage.FAILED, MOVED_BY_OTHERS), view)
-            return Status(Stage.PENDING, ONLY_ORDER_LEFT)
+                return _once_settled(partition, Status(Stage.FAILED, Reason.MOVED_BY_OTHERS), view)
+            return Status(Stage.PENDING, Reason.ONLY_ORDER_LEFT)
     if _has_vanished(target, view):
-        return _once_settled(partition, Status(Stage.FAILED, MOVE_VANISHED), view)
+        return _once_settled(partition, Status(Stage.FAILED, Reason.MOVE_VANISHED), view)
     # A demotion and a cancellation both change the order of the replicas.
     may_be_reordered = is_demoted or partition in goal.to_cancel or partition in view.state.overflowed
     if replicas not in (target.replicas, origin) and not may_be_reordered:
-        return _once_settled(partition, Status(Stage.FAILED, MOVED_BY_OTHERS), view)
+        return _once_settled(partition, Status(Stage.FAILED, Reason.MOVED_BY_OTHERS), view)
     return Status(Stage.PENDING)
 
 

@@ -6,7 +6,7 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import TargetReplicas
 from kcli.reassignments.rules import disk_order
-from kcli.reassignments.rules.controller_rules import find_obstacle
+from kcli.reassignments.rules.controller_rules import BrokerState, find_obstacle
 from kcli.reassignments.rules.copies import Copy
 from kcli.reassignments.rules.disk_order import DiskUse
 from kcli.reassignments.runs.decisions.next_batch import next_batch
@@ -84,7 +84,7 @@ def _rejection(target: TargetReplicas, view: RoundView) -> str | None:
     obstacle = (
         None if replicas == target.replicas else find_obstacle(view.cluster.controller, replicas, target.replicas)
     )
-    if obstacle and obstacle.state != "not alive":
+    if obstacle and obstacle.state is not BrokerState.NOT_ALIVE:
         return f"The controller would reject the reassignment: {obstacle}."
     return None
 
