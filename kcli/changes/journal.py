@@ -12,10 +12,12 @@ A program that runs kcli learns of new entries from the file in $KCLI_JOURNAL_RE
 
 import json
 import os
+import re
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
+from functools import cache
 from itertools import islice
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
@@ -32,6 +34,8 @@ STAMP_LENGTH = len("20260131-120000")
 OWNER_ONLY_DIRECTORY = 0o700
 RECEIPTS = "KCLI_JOURNAL_RECEIPTS"
 UNDO = "undo"  # the action of an entry that has undone another one
+# What follows the name of a JSON field that is neither null nor empty, with any indentation.
+_FILLED_VALUE = re.compile(rb"\s*:(?!\s*(?:null|\[\s*\]|\{\s*\}))")
 Document = dict[str, Any]
 
 
@@ -249,6 +253,23 @@ class Journal(Generic[EntryType]):
                 with suppress(OSError, LookupError, TypeError, ValueError):
                     yield self._read(entry, self._unchecked_document(entry))
 
+    def entries_with(self, field: str, among: Iterable[str]) -> Iterator[EntryType]:
+        """Yield the readable entries with these ids whose `field` has a value that is not empty.
+
+        The other entries are not parsed, and a process searches each only once. So the field must get its value when
+        the entry is created.
+        """
+        directory = self.directory
+        for entry in among:
+            with suppress(OSError, Failure):  # `history` reports these
+                if _may_have_value(directory, entry, field) and (document := self._document(entry)).get(field):
+                    yield self._read(entry, document)
+
+    def revision(self, entry: str) -> object:
+        """Return a value that changes whenever the entry does, without parsing it. Raises OSError."""
+        with open(self._path(entry), "rb") as file:
+            return file.read()
+
     def find(self, entry: str | None, cluster_id: str | None) -> EntryType:
         """The entry with this id, or for None the newest one of this cluster. Raises Failure if there is none."""
         try:
@@ -304,6 +325,18 @@ class Journal(Generic[EntryType]):
 
     def _warn(self, error: OSError) -> None:
         print_message(f"The journal in {self.directory} cannot be written: {error.strerror}.")
+
+
+@cache
+def _may_have_value(directory: str, entry: str, field: str) -> bool:
+    """Search an entry's text for a field, at any depth. Parsing a year of large plans would take seconds."""
+    with open(os.path.join(directory, entry + SUFFIX), "rb") as file:
+        text = file.read()
+    name = f'"{field}"'.encode()
+    start = text.find(name)
+    while start >= 0 and not _FILLED_VALUE.match(text, start + len(name)):
+        start = text.find(name, start + 1)
+    return start >= 0
 
 
 def _directory(tool: str = "") -> str:

@@ -9,7 +9,7 @@ from contextlib import suppress
 
 from kcli import guard
 from kcli.changes import journal
-from kcli.changes.journal import Document, Journal
+from kcli.changes.journal import Document, Journal, entry_order
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import (
     STORED_CLAIM_FIELDS,
@@ -124,6 +124,23 @@ def recent_entries(cluster_id: str | None) -> list[RecordedReassignment]:
             if (entry := JOURNAL.read(entry_id)).cluster_id == cluster_id:
                 entries.append(entry)
     return entries
+
+
+def demotions_in_effect(cluster_id: str | None, *, after: str | None = None) -> list[RecordedReassignment]:
+    """Return the demotions that were not rolled back, the newest last; with `after`, only those since that entry."""
+    entry_ids = [entry for entry in readable_ids() if after is None or entry_order(entry) > entry_order(after)]
+    return _entries_in_effect("demoted", cluster_id, entry_ids)
+
+
+def drains_in_effect(cluster_id: str | None) -> list[RecordedReassignment]:
+    """Return the drains that were not rolled back, the newest last."""
+    return _entries_in_effect("cordons", cluster_id, readable_ids())
+
+
+def _entries_in_effect(field: str, cluster_id: str | None, entry_ids: Collection[str]) -> list[RecordedReassignment]:
+    entries = [entry for entry in JOURNAL.entries_with(field, entry_ids) if entry.cluster_id == cluster_id]
+    undone = {rollback.undoes for rollback in JOURNAL.entries_with("undoes", entry_ids)} if entries else set()
+    return [entry for entry in entries if entry.id not in undone]
 
 
 def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition]) -> RecordedReassignment | None:

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from contextlib import suppress
 
 from kcli import guard
-from kcli.changes.journal import entry_order, entry_path
+from kcli.changes.journal import entry_order
 from kcli.client.model.moves import RecordedReassignment
 from kcli.errors import Failure
 from kcli.files.atomic_writes import OWNER_ONLY
@@ -35,7 +35,7 @@ class LiveEntry:
         # A rollback also follows the demotions since the run that it undoes.
         self._first_id = min(entry.id, entry.undoes or entry.id, key=entry_order)
         self._claims = entry.claims
-        self._content = b""
+        self._revision: object = None
         self._lock: int | None = None
         # Without the lock the run still follows its entry, but `stop` does not wait for it.
         with suppress(OSError):
@@ -48,14 +48,13 @@ class LiveEntry:
         An unreadable file also gives None, so the reassignment continues with its last known options.
         """
         try:
-            with open(entry_path(JOURNAL.tool, self.id), "rb") as file:
-                content = file.read()
-            if content == self._content:
+            revision = JOURNAL.revision(self.id)
+            if revision == self._revision:
                 return None
             entry = JOURNAL.read(self.id)
         except (OSError, Failure):
             return None
-        self._content = content
+        self._revision = revision
         self._claims = entry.claims
         return entry
 

@@ -1,11 +1,8 @@
 """What every plan for a cluster has to respect: placement rules, a default throttle, and brokers in maintenance."""
 
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
-from functools import cache
+from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
-from kcli.changes.journal import entry_order, entry_path
 from kcli.client.connection import Connection, contexts
 from kcli.client.connection.properties import parse_addresses
 from kcli.client.model.moves import RecordedReassignment
@@ -16,7 +13,7 @@ from kcli.reassignments.planner.replica_placement import with_rules
 from kcli.reassignments.runs.apply_options import parse_throttle
 from kcli.reassignments.runs.decisions import maintenance
 from kcli.reassignments.runs.decisions.maintenance import EntriesByBroker
-from kcli.reassignments.runs.journal import JOURNAL, readable_ids, record_end
+from kcli.reassignments.runs.journal import demotions_in_effect, drains_in_effect, record_end
 from kcli.text import shell_commands
 
 
@@ -122,45 +119,13 @@ def forget_brokers(cluster_id: str | None, unregistered: Iterable[int]) -> None:
 
 def demoted_after(entry_id: str, cluster_id: str | None) -> frozenset[int]:
     """Return the brokers that were demoted from leadership after journal entry `entry_id`, and still are."""
-    return frozenset(maintenance.demotion_entries(_entries_in_effect('"demoted"', cluster_id, after=entry_id)))
+    return frozenset(maintenance.demotion_entries(demotions_in_effect(cluster_id, after=entry_id)))
 
 
 def demotions(cluster_id: str | None) -> list[RecordedReassignment]:
     """Return the demotions that were not rolled back, the newest last, including those that have been ended."""
-    return _entries_in_effect('"demoted"', cluster_id)
+    return demotions_in_effect(cluster_id)
 
 
 def drain_entries(cluster_id: str | None) -> EntriesByBroker:
-    return maintenance.drain_entries(_entries_in_effect('"cordons": {"', cluster_id))
-
-
-def _entries_in_effect(word: str, cluster_id: str | None, *, after: str | None = None) -> list[RecordedReassignment]:
-    """Return the cluster's reassignment journal entries that contain `word` and were not rolled back.
-
-    The oldest entry comes first.
-    """
-    entry_ids = [entry for entry in readable_ids() if after is None or entry_order(entry) > entry_order(after)]
-    entries = [entry for entry in _entries_with(word, entry_ids) if entry.cluster_id == cluster_id]
-    undone = {rollback.undoes for rollback in _entries_with('"rollback"', entry_ids)} if entries else set()
-    return [entry for entry in entries if entry.id not in undone]
-
-
-def _entries_with(word: str, entry_ids: Iterable[str]) -> Iterator[RecordedReassignment]:
-    """Yield the journal entries whose JSON text contains `word`, skipping those that cannot be read.
-
-    The text search avoids parsing a year of large entries, which would take longer than planning.
-    """
-    for entry in entry_ids:
-        with suppress(OSError, Failure):
-            if _contains(entry_path(JOURNAL.tool, entry), word):
-                yield JOURNAL.read(entry)
-
-
-@cache
-def _contains(path: str, word: str) -> bool:
-    """Return whether the journal file at `path` contains `word`.
-
-    Caching is safe, because the searched words are written when an entry is created.
-    """
-    with open(path, "rb") as file:
-        return word.encode() in file.read()
+    return maintenance.drain_entries(drains_in_effect(cluster_id))
