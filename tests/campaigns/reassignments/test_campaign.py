@@ -4,6 +4,7 @@ import pytest
 
 from tests.campaigns.reassignments.campaign import Campaign
 from tests.campaigns.reassignments.maintenance import Maintenance
+from tests.campaigns.reassignments.reports.typed_plans import TypedPlans
 from tests.support.thorough import seeds
 
 
@@ -24,6 +25,11 @@ def test_reassignment_invariants_hold_under_faults_on_up_to_30_brokers(seed, tmp
 @pytest.mark.long
 def test_broker_maintenance_stays_safe_while_a_scheduled_partition_balancing_runs(seed, tmp_path):
     Maintenance(seed, tmp_path).play()
+
+
+@pytest.mark.parametrize("seed", seeds(6, thorough=100))
+def test_reports_and_dry_runs_agree_with_the_cluster(seed, tmp_path):
+    TypedPlans(seed, tmp_path).play()
 
 
 @pytest.mark.parametrize("seed", [583, 652, 960])

@@ -1,4 +1,4 @@
-"""The faults that the campaign counts instead of failing. docs/reference/reassignment.md describes each.
+"""The faults that the campaign counts instead of failing. The manual describes each.
 
 No check covers these documented limits:
 
