@@ -81,7 +81,8 @@ def _credentials(gssapi: Any, options: Mapping[str, str]) -> Any:
     principal = options.get("principal")
     name = gssapi.Name(principal, gssapi.NameType.kerberos_principal) if principal else None
     if options.get("useKeyTab", "").lower() == "true" and options.get("keyTab"):
-        store = {"client_keytab": options["keyTab"], "ccache": "MEMORY:kcli"}
+        # A cache holds the tickets of one principal, and a command may have other credentials for each cluster.
+        store = {"client_keytab": options["keyTab"], "ccache": f"MEMORY:kcli:{principal or ''}:{options['keyTab']}"}
         return gssapi.Credentials(name=name, usage="initiate", store=store)
     if cache := options.get("ticketCache"):
         return gssapi.Credentials(name=name, usage="initiate", store={"ccache": f"FILE:{cache}"})

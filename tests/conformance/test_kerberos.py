@@ -10,6 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from kcli_security.kerberos import Server, client, default_realm
+from kcli_security.scram import AuthenticationFailed
+from kcli_security.security_error import SecurityError
 from tests.support.apache_kafka import kafka
 from tests.support.servers import kerberos
 from tests.support.servers.broker import kcli
@@ -18,6 +21,7 @@ from tests.support.waiting import free_port
 from tests.support.workloads.clients import create_topic
 
 pytest.importorskip("gssapi", reason="the package gssapi is not installed", exc_type=ImportError)
+SERVICE = f"other/localhost@{kerberos.REALM}"
 KEY = 'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab="{}" principal="{}";'
 
 
@@ -111,3 +115,58 @@ def test_kafkas_topic_command_authenticates_with_kerberos(address: str, realm: k
         capture_output=True, text=True, timeout=90, check=False, env=os.environ,
     )  # fmt: skip
     assert "known" in result.stdout.split(), result.stderr + result.stdout
+
+
+@pytest.fixture(scope="module")
+def service_keytab(realm: kerberos.Realm) -> str:
+    return str(realm.key_of(SERVICE))
+
+
+def seen_by_server(service_keytab: str, options: dict[str, str]) -> str:
+    """Authenticate within this process, and return the principal that the server sees."""
+    server = Server(service_keytab, SERVICE)
+    conversation = client("other", "localhost", options)
+    response, principal = server.respond(next(conversation))
+    while principal is None:
+        response, principal = server.respond(conversation.send(response))
+    return principal.removesuffix(f"@{kerberos.REALM}")
+
+
+@pytest.mark.parametrize("has_principal", [False, True])
+def test_two_keytabs_in_one_process_keep_their_identities(realm, service_keytab, has_principal) -> None:
+    """`kcli copy` has one for each cluster."""
+    users = [f"reader-{has_principal}", f"writer-{has_principal}"]
+    entries = [
+        {"useKeyTab": "true", "keyTab": str(realm.key_of(user)), "principal": user if has_principal else ""}
+        for user in users
+    ]
+    assert [seen_by_server(service_keytab, options) for options in entries * 2] == users * 2
+
+
+def test_the_default_ticket_is_used_only_for_its_own_principal(realm, service_keytab, tmp_path, monkeypatch) -> None:
+    monkeypatch.setenv("KRB5CCNAME", f"FILE:{tmp_path / 'cache'}")
+    realm.run("kinit", "-k", "-t", str(realm.key_of("carol")), "carol")
+    assert [seen_by_server(service_keytab, options) for options in ({}, {"principal": "carol"})] == ["carol"] * 2
+    with pytest.raises(SecurityError, match=r"Kerberos: .*dave"):
+        seen_by_server(service_keytab, {"principal": "dave"})
+
+
+def test_a_server_needs_the_key_of_its_principal(service_keytab) -> None:
+    with pytest.raises(SecurityError, match=r"Kerberos: .*missing/localhost"):
+        Server(service_keytab, "missing/localhost")
+
+
+def test_a_ticket_for_another_service_is_rejected(realm, service_keytab) -> None:
+    realm.key_of("web/localhost")
+    ticket = next(client("web", "localhost", {"useKeyTab": "true", "keyTab": str(realm.key_of("fred"))}))
+    server = Server(service_keytab, SERVICE)
+    server.respond(ticket)  # the library first tells the client, and raises its error at the next step
+    with pytest.raises(AuthenticationFailed, match="Kerberos: "):
+        server.respond(b"")
+
+
+def test_the_default_realm_is_optional(realm, tmp_path, monkeypatch) -> None:
+    assert default_realm() == kerberos.REALM
+    (tmp_path / "krb5.conf").write_text("[libdefaults]\ndns_lookup_realm = false\n")
+    monkeypatch.setenv("KRB5_CONFIG", str(tmp_path / "krb5.conf"))
+    assert default_realm() is None
