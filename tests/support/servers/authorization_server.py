@@ -28,6 +28,7 @@ class AuthorizationServer:
         self.key = generate_private_key(SECP256R1())
         self.requests: list[dict[str, str]] = []
         self.url, self.lasts = "", cast(object, 3600)
+        self.last_authorization = ""
         self.troubles: list[int] = []
 
     def token(self, **claims: Any) -> str:
@@ -41,6 +42,7 @@ class AuthorizationServer:
 
     def respond(self, form: dict[str, str], basic: str) -> tuple[int, bytes]:
         self.requests.append(form)
+        self.last_authorization = basic
         if self.troubles:
             return self.troubles.pop(0), b"later"
         by_secret = form["grant_type"] == "client_credentials" and "client_assertion" not in form

@@ -98,6 +98,8 @@ def test_passwords_are_parsed_as_in_java(written: str, password: str) -> None:
         ("ANN // ADMIN;\r\n;", False),
         ("\n// see /*\nANN\n# ADMIN */\n;", False),
         ('username /* who */ = /* "admin" */ "ann" password=pencil;', False),
+        ("ANN debug=true// ADMIN\n;", False),
+        ("username=ann password=pencil/* ADMIN */;", False),
         ("ANN // a note;", False),
         # A properties file has joined the lines of these entries.
         ("ANN // ADMIN;", True),
@@ -140,3 +142,8 @@ def test_missing_credentials_are_blamed_on_their_source(tmp_path: Path, monkeypa
     monkeypatch.setenv("KAFKA_OPTS", f"-Djava.security.auth.login.config={path}")
     with pytest.raises((ConfigurationError, SecurityError), match=message):
         sasl.start_authentication({"sasl.mechanism": "PLAIN", **configs}, "localhost")
+
+
+def test_an_endless_file_is_not_a_jaas_file() -> None:
+    with pytest.raises(SecurityError, match="is not a JAAS file"):
+        jaas.entry_in_file({"KAFKA_OPTS": "-Djava.security.auth.login.config=/dev/zero"}, "PLAIN", "KafkaClient")

@@ -1,15 +1,18 @@
 """Keystores and truststores as Java's keytool writes them, and PEM in config values."""
 
 import base64
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
 from cryptography import x509
-from cryptography.hazmat.primitives.serialization import load_pem_private_key
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import BestAvailableEncryption, load_pem_private_key, pkcs12
 
 from kcli_security import stores
 from kcli_security.security_error import SecurityError
-from tests.support.apache_kafka.java_key_stores import KEY_JCEKS, KEY_JKS
+from tests.support.apache_kafka.java_key_stores import KEY_JCEKS, KEY_JKS, RSA_KEY_JKS, TRUST_JKS
 
 # The same certificate as in KEY_JKS, trusted: keytool -importcert -storetype PKCS12 -storepass pencil1
 TRUST_P12 = """\
@@ -116,3 +119,73 @@ def test_an_invalid_store_is_reported_in_one_line(tmp_path: Path, data: bytes, c
         stores.trusted_certificates(path, None)
     assert path in rejected.value.message
     assert complaint in rejected.value.message
+
+
+def test_a_jks_truststore_needs_no_password(tmp_path: Path) -> None:
+    path = write_file(tmp_path / "trust.jks", base64.b64decode(TRUST_JKS))
+    assert [stores.trusted_certificates(path, password) for password in ("pencil1", None)] == [CERTIFICATE] * 2
+
+
+def test_an_rsa_key_is_opened_with_the_password_of_its_jks_keystore(tmp_path: Path) -> None:
+    identity = stores.identity(write_file(tmp_path / "key.jks", base64.b64decode(RSA_KEY_JKS)), "pencil1", None)
+    certificate = x509.load_pem_x509_certificate(identity.chain.encode())
+    assert load_pem_private_key(identity.key.encode(), None).public_key() == certificate.public_key()
+
+
+@pytest.mark.parametrize("authorities", [("root", "team"), ("team", "unrelated", "root")])
+def test_the_chain_of_a_pkcs12_keystore_leads_from_its_key_to_the_root(authorities, tmp_path: Path) -> None:
+    issuers = {"ann": "team", "team": "root", "root": "root", "unrelated": "unrelated"}
+    keys = {name: ec.generate_private_key(ec.SECP256R1()) for name in issuers}
+    names = {name: x509.Name.from_rfc4514_string(f"CN={name}") for name in issuers}
+    validity = datetime(2020, 1, 1, tzinfo=UTC), datetime(2120, 1, 1, tzinfo=UTC)
+
+    def certificate(name: str) -> x509.Certificate:
+        builder = x509.CertificateBuilder(names[issuers[name]], names[name], keys[name].public_key(), 7, *validity)
+        return builder.sign(keys[issuers[name]], hashes.SHA256())
+
+    data = pkcs12.serialize_key_and_certificates(
+        b"ann", keys["ann"], certificate("ann"), [*map(certificate, authorities)], BestAvailableEncryption(b"pencil")
+    )
+    identity = stores.identity(write_file(tmp_path / "ann.p12", data), "pencil", None)
+    chain = x509.load_pem_x509_certificates(identity.chain.encode())
+    assert [link.subject for link in chain] == [names["ann"], names["team"], names["root"]]
+    assert load_pem_private_key(identity.key.encode(), None).public_key() == keys["ann"].public_key()
+
+
+def test_a_pkcs12_keystore_needs_a_certificate(tmp_path: Path) -> None:
+    key = ec.generate_private_key(ec.SECP256R1())
+    data = pkcs12.serialize_key_and_certificates(b"ann", key, None, None, BestAvailableEncryption(b"pencil"))
+    with pytest.raises(SecurityError, match="has no certificate"):
+        stores.identity(write_file(tmp_path / "ann.p12", data), "pencil", None)
+
+
+@pytest.mark.parametrize(
+    ("data", "password", "message"),
+    [
+        pytest.param(CERTIFICATE.encode(), None, "has no private key", id="PEM truststore"),
+        pytest.param(base64.b64decode(TRUST_P12), "pencil1", "has no private key", id="PKCS12 truststore"),
+        pytest.param(base64.b64decode(TRUST_JKS), "pencil1", "has no private key", id="JKS truststore"),
+        pytest.param(base64.b64decode(KEY_JKS), None, "cannot be opened with this password", id="no password"),
+        pytest.param(b"Not found", None, "is neither PEM, PKCS #12 nor JKS", id="text"),
+    ],
+)
+def test_a_keystore_without_a_usable_key_is_rejected(data, password, message, tmp_path: Path) -> None:
+    with pytest.raises(SecurityError, match=message):
+        stores.identity(write_file(tmp_path / "keystore", data), password, None)
+
+
+def test_an_endless_file_is_not_a_keystore() -> None:
+    with pytest.raises(SecurityError, match="larger than 64 MiB"):
+        stores.identity("/dev/zero", None, None)
+
+
+def test_version_1_of_jks_has_no_certificate_types(tmp_path: Path) -> None:
+    data = bytearray(base64.b64decode(TRUST_JKS).replace(b"\0\5X.509", b""))
+    data[4:8] = (1).to_bytes(4)
+    assert stores.trusted_certificates(write_file(tmp_path / "trust.jks", bytes(data)), None) == CERTIFICATE
+
+
+def test_a_jceks_key_with_too_many_iterations_is_corrupt(tmp_path: Path) -> None:
+    data = base64.b64decode(KEY_JCEKS).replace((200_000).to_bytes(3), (8_000_000).to_bytes(3))
+    with pytest.raises(SecurityError, match="it contains a corrupt key"):
+        stores.identity(write_file(tmp_path / "key.jceks", data), None, "pencil2")

@@ -111,3 +111,54 @@ def test_corrupt_certificate_in_a_config_is_reported() -> None:
     text = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----"
     with pytest.raises(SecurityError, match=r"ssl\.truststore\.certificates contains a corrupt certificate"):
         tls.client_context({"ssl.truststore.certificates": text})
+
+
+@pytest.fixture
+def own_keystore(tmp_path: Path) -> dict[str, str]:
+    path = tmp_path / "own.pem"
+    path.write_text(key_store(1024))
+    return {"ssl.keystore.location": str(path)}
+
+
+@pytest.mark.parametrize(
+    ("configs", "message"),
+    [
+        ({}, "ssl.keystore.location is not set"),
+        ({"ssl.provider": "BCJSSE"}, "ssl.provider is not supported"),
+        ({"ssl.engine.factory.class": "com.example.Engines"}, "ssl.engine.factory.class is not supported"),
+    ],
+)
+def test_a_listener_needs_a_keystore_and_takes_no_java_classes(configs: dict[str, str], message: str) -> None:
+    with pytest.raises(SecurityError, match=message):
+        tls.server_context(configs)
+
+
+def test_a_listener_without_a_truststore_accepts_only_the_systems_cas(own_keystore, monkeypatch, tmp_path) -> None:
+    path = own_keystore["ssl.keystore.location"]
+    monkeypatch.setenv("SSL_CERT_FILE", path)
+    server = tls.server_context(own_keystore | {"ssl.client.auth": "required"})
+    trust = {"ssl.truststore.location": path}
+    shake_hands(tls.client_context(trust | own_keystore), server)
+    stranger = tmp_path / "stranger.pem"
+    stranger.write_text(key_store(1024, "stranger"))
+    with pytest.raises(ssl.SSLCertVerificationError):
+        shake_hands(tls.client_context(trust | {"ssl.keystore.location": str(stranger)}), server)
+
+
+@pytest.mark.parametrize("create_context", [tls.client_context, tls.server_context])
+def test_a_corrupt_truststore_is_reported_with_its_path(create_context, own_keystore, tmp_path: Path) -> None:
+    path = tmp_path / "corrupt.pem"
+    path.write_text("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
+    with pytest.raises(SecurityError, match=r"Cannot use the TLS files .*corrupt\.pem"):
+        create_context(own_keystore | {"ssl.client.auth": "required", "ssl.truststore.location": str(path)})
+
+
+def test_a_key_that_does_not_match_its_certificate_is_rejected() -> None:
+    with pytest.raises(SecurityError, match=r"Cannot use the TLS files in ssl\.keystore\.key: .*mismatch"):
+        tls.server_context({"ssl.keystore.key": key_store(1024), "ssl.keystore.certificate.chain": key_store(1024)})
+
+
+def test_an_unusual_certificate_error_gets_no_advice() -> None:
+    error = ssl.SSLCertVerificationError()
+    error.verify_code = 26  # X509_V_ERR_INVALID_PURPOSE
+    assert tls.certificate_advice(error) is None

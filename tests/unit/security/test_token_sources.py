@@ -1,5 +1,6 @@
 """How a client obtains its OAuth bearer token, and what it sends along with it."""
 
+import base64
 import json
 import time
 from collections.abc import Iterator
@@ -53,6 +54,40 @@ def test_an_unsigned_token_has_the_claims_of_the_jaas_entry() -> None:
 def test_invalid_claims_in_the_jaas_entry_are_reported(options: dict[str, str]) -> None:
     with pytest.raises(SecurityError):
         TokenCache().get({}, options)
+
+
+@pytest.mark.parametrize("text", ["many", "inf"])
+def test_a_number_claim_must_be_a_number(text: str) -> None:
+    with pytest.raises(SecurityError, match=f"unsecuredLoginNumberClaim_level is not a number: {text}"):
+        TokenCache().get({}, {"unsecuredLoginStringClaim_sub": "ann", "unsecuredLoginNumberClaim_level": text})
+
+
+@pytest.mark.parametrize(
+    ("configs", "message"),
+    [
+        ({token_sources.ENDPOINT: "localhost/token"}, "is neither http nor https"),
+        ({token_sources.ENDPOINT: "http://[::1/token"}, "is neither http nor https"),
+        ({token_sources.RETRIEVER: "com.example.Vault"}, "com.example.Vault cannot be loaded"),
+    ],
+)
+def test_an_invalid_endpoint_or_a_custom_retriever_is_rejected(server, configs, message) -> None:
+    with pytest.raises(SecurityError, match=message):
+        TokenCache().get(endpoint_configs(server.url) | configs, BY_CLIENT)
+
+
+@pytest.mark.parametrize(("urlencode", "credentials"), [("false", b"a/b:c+d"), ("true", b"a%2Fb:c%2Bd")])
+def test_the_client_id_and_secret_are_url_encoded_on_request(server, urlencode, credentials) -> None:
+    configs = endpoint_configs(server.url) | {"sasl.oauthbearer.header.urlencode": urlencode}
+    with pytest.raises(SecurityError, match="wrong secret"):
+        TokenCache().get(configs, {"clientId": "a/b", "clientSecret": "c+d"})
+    assert base64.b64decode(server.last_authorization.removeprefix("Basic ")) == credentials
+
+
+def test_a_token_is_not_reused_for_another_client(server: AuthorizationServer) -> None:
+    tokens = TokenCache()
+    assert tokens.get(endpoint_configs(server.url), BY_CLIENT)
+    with pytest.raises(SecurityError, match="invalid_client"):
+        tokens.get(endpoint_configs(server.url) | {token_sources.CLIENT_ID: "other"}, BY_CLIENT)
 
 
 def test_a_token_is_reused_for_further_connections(server: AuthorizationServer) -> None:
@@ -164,10 +199,32 @@ def test_oauth_client_can_authenticate_with_a_signed_assertion_instead_of_a_secr
     )
 
 
+def test_an_assertion_file_replaces_the_secret_and_the_private_key(server, signing, tmp_path: Path) -> None:
+    path = tmp_path / "assertion"
+    path.write_text("of-bob\n")
+    TokenCache().get(endpoint_configs(server.url) | signing[1] | {f"{ASSERTION}file": str(path)}, BY_CLIENT)
+    assert (server.requests[-1]["client_assertion"], server.last_authorization) == ("of-bob", "")
+
+
+def test_each_assertion_can_have_its_own_id(server, signing) -> None:
+    for _ in range(2):
+        TokenCache().get(endpoint_configs(server.url) | signing[1] | {f"{ASSERTION}claim.jti.include": "true"}, {})
+    assert len({claims(form["client_assertion"])["jti"] for form in server.requests[-2:]}) == 2
+
+
+def test_the_parts_of_an_assertion_template_must_be_objects(server, signing, tmp_path: Path) -> None:
+    path = tmp_path / "template.json"
+    path.write_text('{"payload": []}')
+    with pytest.raises(SecurityError, match="must be JSON objects"):
+        TokenCache().get(endpoint_configs(server.url) | signing[1] | {f"{ASSERTION}template.file": str(path)}, {})
+
+
 @pytest.mark.parametrize(
     ("changes", "complaint"),
     [
         ({"private.key.file": ""}, "private.key.file is not set"),
+        ({"private.key.passphrase": "unneeded"}, "private.key.file has no usable key"),
+        ({"file": "/dev/zero"}, "has more than 1 MiB"),
         ({"algorithm": "ES256"}, "this key cannot sign with ES256"),
         ({"template.file": __file__}, "test_token_sources.py cannot be used"),
         ({"claim.exp.seconds": "soon"}, "is not an integer: soon"),
@@ -193,6 +250,7 @@ def test_assertion_errors_mention_the_offending_config(
         ),
         ({"sasl.mechanism": "OAUTHBEARER", "sasl.login.callback.handler.class": HANDLER}, "endpoint.url is not set"),
         ({"sasl.mechanism": "PLAIN", "sasl.login.callback.handler.class": HANDLER}, "is not supported"),
+        ({"sasl.mechanism": "OAUTHBEARER", token_sources.HANDLER: "x.GcpLoginCallbackHandler"}, "Gcp.* cannot"),
         ({"sasl.mechanism": "DIGEST-MD5"}, "DIGEST-MD5 is not supported"),
     ],
 )

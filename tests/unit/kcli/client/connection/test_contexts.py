@@ -105,3 +105,21 @@ def test_any_corrupted_contexts_file_can_be_repaired(data: st.DataObject) -> Non
         salvaged, _ = contexts.read_corrupt(bytes(text))
         assert salvaged.current is None or salvaged.current in salvaged.named
         assert all({*configs} <= {*contexts.KEYS} for configs in salvaged.named.values())
+
+
+def test_completion_offers_the_contexts_that_start_with_the_typed_text(config: Path) -> None:
+    contexts.save(Contexts(None, {"prod-us": {}, "dev": {}, "prod-eu": {}}))
+    assert contexts.complete_name(None, None, "pr") == ["prod-eu", "prod-us"]
+
+
+def test_an_unreadable_file_fails_only_where_a_context_is_needed(config: Path) -> None:
+    config.mkdir()
+    assert (contexts.saved_names(), contexts.contexts_with("bootstrap-server")) == ([], {})
+    with pytest.raises(ConfigurationError, match=r"config\.toml"):
+        contexts.load()
+
+
+def test_a_deeply_nested_file_is_reported(config: Path) -> None:
+    config.write_text("a = " + "[" * 5000)
+    with pytest.raises(ConfigurationError, match="nested too deeply"):
+        contexts.load()

@@ -76,3 +76,12 @@ def test_only_a_context_of_the_same_cluster_can_override_a_read_only_schema_regi
     staging = Mark(PROTECTED, "staging", "id-2", (OTHER_ADDRESS,))
     assert applicable_mark([staging, ADMIN, REGISTRY], "staging", [OTHER_ADDRESS], fail_if_called, registry) == REGISTRY
     assert applicable_mark([staging, ADMIN, REGISTRY], "admin", [ADDRESS], fail_if_called, registry) == ADMIN
+
+
+@pytest.mark.parametrize(("bootstrap", "addresses"), [("kafka-1:9092", (ADDRESS,)), ("no port", ())])
+def test_a_mark_has_the_addresses_of_its_contexts_client_properties(bootstrap, addresses, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    path = tmp_path / "prod.properties"
+    path.write_text(f"bootstrap.servers={bootstrap}")
+    contexts.save(contexts.Contexts(None, {"prod": {"command-config": str(path), "protection": READ_ONLY}}))
+    assert stored_marks() == [Mark(READ_ONLY, "prod", None, addresses)]

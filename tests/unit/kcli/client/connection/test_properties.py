@@ -243,3 +243,20 @@ def test_a_private_key_is_secret_under_any_name() -> None:
     key = "\n".join(PEM_LINES)
     assert json_results.configs({name: key}) == {name: "(hidden)"}
     assert properties.hide_secrets(f"{name}={key}") == f"{name}=-----BEGIN PRIVATE KEY-----***"
+
+
+@pytest.mark.parametrize(
+    ("text", "advice"),
+    [('"kafka:9092"', "Write values without quotes."), ("kafka:9092 # prod", "A comment needs a line of its own.")],
+)
+def test_quotes_or_a_comment_in_an_address_get_advice(text: str, advice: str) -> None:
+    with pytest.raises(ConfigurationError) as error:
+        properties.parse_addresses(text)
+    assert error.value.advice == f"Write it as HOST:PORT, e.g. localhost:9092. {advice}"
+
+
+def test_a_truncated_pem_value_does_not_hide_the_next_config(tmp_path: Path, capsys) -> None:
+    path = tmp_path / "client.properties"
+    path.write_text("ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nacks=1\n")
+    assert properties.load(str(path)) == {"ssl.keystore.key": "-----BEGIN PRIVATE KEY-----", "acks": "1"}
+    assert capsys.readouterr().err == ""

@@ -207,3 +207,8 @@ def test_schema_registry_credentials_are_not_sent_to_another_registry(home: Home
 )
 def test_schema_registry_passwords_are_hidden_in_printed_command_lines(pair: str) -> None:
     assert "hunter2" not in properties.hide_secrets(pair)
+
+
+def test_an_address_in_a_command_property_is_repeated_without_another_cluster() -> None:
+    address = "bootstrap.servers=kafka:9092"
+    assert target.options(None, None, [address, "acks=1"]) == ("--command-property", address)
