@@ -107,13 +107,15 @@ def test_a_plan_is_cancelled_only_when_its_last_move_is(story, ann, half_cancell
     assert ann.first_outcome() == ("cancelled", "stopped")
 
 
-def test_a_plan_that_apply_has_given_up_without_cancelling_can_still_be_verified(story, ann):
+@pytest.mark.parametrize("dead_broker", [0, 1], ids=["unsafe to cancel", "cancellation rejected"])
+def test_a_plan_that_apply_has_given_up_without_cancelling_can_still_be_verified(story, ann, dead_broker):
     story.topic("a", (0,))
     ann("execute PLAN --throttle 1MB", a=[(1,)])
-    story.cluster.kill_broker(0)
+    story.cluster.kill_broker(dead_broker)
+    story.ann.admin.rejected_partitions = {("a", 0)}
     ann(f"apply PLAN {APPLY}", a=[(1,)], exit_code=1)
     assert ann.first_outcome() == ("started", None)
-    story.cluster.start_broker(0)
+    story.cluster.start_broker(dead_broker)
     story.play(200)
     ann("verify PLAN", a=[(1,)])
     assert (ann.first_outcome(), story.configs()) == (("done", "done"), {})
@@ -244,5 +246,6 @@ def test_a_dry_run_lists_a_rate_that_a_shorter_plan_still_uses(story, ann):
 
 
 def test_a_partition_that_a_new_replica_leads_can_be_copied_only_to_its_present_target(ann, half_cancellable):
-    assert "cannot be copied" not in ann("apply PLAN --dry-run", **half_cancellable)[1]
+    for order in (1, 0), (0, 1):
+        assert "cannot be copied" not in ann("apply PLAN --dry-run", b=[order])[1]
     assert "cannot be copied" in ann(f"apply PLAN --force {APPLY}", b=[(3,)], exit_code=1)[1]
