@@ -4,6 +4,7 @@ import json
 from collections import Counter
 
 import pytest
+from confluent_kafka import Producer
 
 from kcli.perf import hdr_histogram
 from kcli.testing import Cluster
@@ -87,6 +88,21 @@ def test_two_consumers_count_each_record_once_and_show_a_stall(cluster, kcli, cl
     counts = [len(latencies_us(result[name])) for name in ("histogram", "end_to_end_histogram")]
     assert (result["records"], counts) == (200, [200, 200])
     assert result["elapsed_ms"] >= SHOWN_STALL_MS
+
+
+@pytest.mark.long
+def test_neither_old_aborted_records_nor_a_failing_idle_partition_miss_a_consumers_limit(cluster, kcli):
+    kcli("perf produce a --num-records 20")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "transactional.id": "old"})
+    producer.init_transactions(SECONDS)
+    producer.begin_transaction()
+    for _ in range(400):
+        producer.produce("b", bytes(10_000), timestamp=1)
+    producer.flush(SECONDS)
+    producer.abort_transaction(SECONDS)
+    line = "perf consume --include [abc] --num-records 20 --latency --max-p99 10m -X isolation.level=read_committed"
+    with cluster.fault("ListOffsets", topic="c", error="LEADER_NOT_AVAILABLE"):
+        assert measure(kcli, line)["records"] == 20
 
 
 @pytest.mark.parametrize(
