@@ -91,15 +91,16 @@ class KeyedLife:
             retention_ms=800,
             segment_bytes=self.rng.choice([450, 900]),
             index_interval_bytes=self.rng.choice([0, 200]),
-            delete_retention_ms=300,
+            delete_retention_ms=self.rng.choice([0, 300]),
             min_cleanable_dirty_ratio=0.1,
             file_delete_delay_ms=50,
-            min_compaction_lag_ms=self.rng.choice([0, 0, 300]),
+            min_compaction_lag_ms=self.rng.choice([0, 500]),
         )
         self._compacting_policy = self.configs.cleanup_policy
         self._has_transactions = seed % 2 == 1
         self._transactional: dict[int, int] = {}  # the producer of each transactional record, by offset
         self._markers: dict[int, tuple[int, int]] = {}  # the producer and the kind of each marker, by offset
+        self._end_before_move = 0
         self._removable = set[int]()  # while compaction is off: the offsets that it had removed before
         self.written: list[Record] = []
         self.present = set[int]()  # offsets that were present at the last truncation, or appended later
@@ -163,7 +164,7 @@ class KeyedLife:
             Record(
                 0,
                 self.clock.timestamp_ms(),
-                b"k%d" % rng.randrange(6),
+                b"k%d" % rng.randrange(12),
                 None if rng.random() < 0.2 else rng.randbytes(rng.randrange(60)),
             )
             for _ in range(rng.randrange(1, 5))
@@ -218,12 +219,15 @@ class KeyedLife:
         is_last_part = futures.get("t", 0) is not None
         (target,) = (directory for directory in self._dirs.dirs if directory is not self._dirs.dir_of(log))
         copy = futures.get("t", 0) or futures.create("t", 0, TOPIC, self.configs, target)
+        if not is_last_part:
+            self._end_before_move = log.leo
         copy.configs = self.configs
         log.flush()  # without leader epochs, the copy could not notice that a crash has shortened the log
         if copy.leo < log.log_start_offset:
             copy.truncate_fully_and_start_at(log.log_start_offset, self.clock.timestamp_ms())
         while data := log.read(copy.leo, 400, log.leo).data:
             copy.append_as_follower(data, self.clock.timestamp_ms())
+        copy.flush()
         if is_last_part and copy.leo == log.leo:
             copy.advance_log_start(log.log_start_offset)
             self._judge_log(futures.replace_original("t", 0), "moved")
@@ -259,10 +263,24 @@ class KeyedLife:
         log.flush()
 
     def _compact(self) -> None:
+        size = self.log.size
         self._dirs.compaction = CleanerLimits(buffer_bytes=self.rng.choice([0, 1 << 20]), backoff_ms=1)
         self._dirs.sync()
-        for _ in range(self.rng.randrange(20)):
+        for _ in range(self.rng.randrange(60)):
             self._workers.advance(self.rng)
+        if self.log.size < size:
+            self._judge_log(self.log, "compacted")
+            self._judge_copy()
+
+    def _judge_copy(self) -> None:
+        """Check that a copy can still get every tombstone and marker that was written after it began."""
+        if self._dirs.future_logs.get("t", 0) is not None:
+            needed = {
+                record.offset
+                for record in self.written[max(self._end_before_move, self.log.log_start_offset) :]
+                if record.value is None or record.offset in self._markers
+            }
+            assert needed <= {record.offset for record in stored_records(self.log)}, f"seed {self.seed}: the copy"
 
     def _restart(self) -> None:
         if self.rng.random() < 0.5:
