@@ -18,6 +18,7 @@ from tests.campaigns.interrupted_changes.clock import CLOCK
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", default="", metavar="REGEX", help="only the scenarios whose line matches")
+    parser.add_argument("--interference", default="", metavar="REGEX", help="only the interferences that match")
     parser.add_argument("--scenarios", type=int, metavar="N", help="only so many scenarios, chosen by the seed")
     parser.add_argument("--sample", type=int, metavar="N", help="only so many runs of each, chosen by the seed")
     parser.add_argument("--seed", type=int, default=0)
@@ -27,13 +28,15 @@ def main() -> int:
     for name in [name for name in os.environ if name.startswith("KCLI_")]:
         del os.environ[name]
     from tests.campaigns.interrupted_changes.campaign import play_all
+    from tests.campaigns.interrupted_changes.runs import AT_REQUESTS
     from tests.campaigns.interrupted_changes.scenarios import SCENARIOS
 
     chosen = [scenario for scenario in SCENARIOS if re.search(arguments.only, scenario.line)]
     if arguments.scenarios is not None:
         chosen = Random(arguments.seed).sample(chosen, arguments.scenarios)
+    interferences = [kind for kind in AT_REQUESTS if re.search(arguments.interference, kind)]
     runs = failed = 0
-    for tally in play_all(chosen, arguments.jobs, arguments.sample, arguments.seed):
+    for tally in play_all(chosen, arguments.jobs, arguments.sample, arguments.seed, interferences):
         runs += tally.runs
         failed += len(tally.reports)
         sys.stdout.write(f"kcli {tally.line}: {tally.runs} runs, {len(tally.reports)} failed\n")

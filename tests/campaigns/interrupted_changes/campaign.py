@@ -18,11 +18,12 @@ import kcli_server.handlers
 from tests.campaigns.interrupted_changes.clock import CLOCK
 from tests.campaigns.interrupted_changes.rules import Judge
 from tests.campaigns.interrupted_changes.runs import (
+    AFTER_END,
     AT_PROMPTS,
     AT_REQUESTS,
     BEFORE_START,
-    EARLY_TIMEOUT,
-    OTHER_CHANGE,
+    NEW_RECORD,
+    ONLY_AT_CHANGES,
     PROMPT,
     REPLACED_TOPIC,
     Case,
@@ -53,12 +54,14 @@ def import_commands():
     gc.freeze()
 
 
-def play_all(scenarios, jobs, sample, seed):
+def play_all(scenarios, jobs, sample, seed, interferences=AT_REQUESTS):
     """Yield a Tally for each scenario. `sample` is the number of cases to run per scenario, or None for all."""
     import_commands()
     logging.getLogger().addHandler(logging.NullHandler())  # for the nodes
     with multiprocessing.get_context("fork").Pool(jobs, maxtasksperchild=1) as pool:
-        yield from pool.imap_unordered(_play_safely, [(scenario, sample, seed) for scenario in scenarios])
+        yield from pool.imap_unordered(
+            _play_safely, [(scenario, sample, seed, interferences) for scenario in scenarios]
+        )
 
 
 def _play_safely(arguments):
@@ -70,20 +73,19 @@ def _play_safely(arguments):
             return Tally(arguments[0].line, 0, [traceback.format_exc()])
 
 
-def _play(stage, sample, seed):
+def _play(stage, sample, seed, interferences):
     clean = stage.observe(Case())
     # A command that reads a file cannot prompt.
     typed = clean if " < " in stage.scenario.line else stage.observe(Case(is_typed=True))
     assert clean.result.code == 0, clean.result
     assert clean.facts != stage.start, f"the command changes nothing: {clean.result}"
     assert typed.facts == clean.facts, f"typed at a terminal, it has another result: {typed.result}"
-    kinds = [kind for kind in AT_REQUESTS if kind not in (REPLACED_TOPIC, OTHER_CHANGE) or stage.colleague(kind)]
-    # A read changes nothing, so a timeout before it is equivalent to one after it.
+    kinds = [kind for kind in interferences if stage.allows(kind)]
     cases = [
         Case(kind, position)
         for position, point in enumerate(clean.points)
         for kind in kinds
-        if point.is_change or kind != EARLY_TIMEOUT
+        if point.is_change or kind not in ONLY_AT_CHANGES
     ]
     cases += [
         Case(kind, position, is_typed=True)
@@ -96,7 +98,9 @@ def _play(stage, sample, seed):
     if sample is not None:
         cases = Random(f"{seed} {stage.scenario.line}").sample(cases, min(sample, len(cases)))
     colleagues = {case.interference for case in cases if stage.colleague(case.interference)}
-    judge = Judge(stage, clean, {kind: stage.observe(Case(kind, BEFORE_START)) for kind in colleagues})
+    colleague_first = {kind: stage.observe(Case(kind, BEFORE_START)) for kind in colleagues}
+    positions = (BEFORE_START, AFTER_END) if any(case.interference == NEW_RECORD for case in cases) else ()
+    judge = Judge(stage, clean, colleague_first, [stage.observe(Case(NEW_RECORD, position)) for position in positions])
     reports = []
     for case in cases:
         observed = stage.observe(case)

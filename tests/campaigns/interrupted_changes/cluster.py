@@ -103,10 +103,10 @@ class Cluster(SimNodes):
             node.disk.make_dirs(str(path.parent))
             node.disk.replace(str(path), path.read_bytes())
 
-    async def call(self, request):
-        """Send a request directly to node 0, bypassing the client port, and return the response."""
+    async def call(self, request, node_id=0):
+        """Send a request directly to a node, bypassing the client port, and return the response."""
         key = KEYS[type(request).__module__.rpartition(".")[2]]
-        client = self.client(0)
+        client = self.client(node_id)
         client.use_newest(key)
         try:
             return await client.call(key, request)

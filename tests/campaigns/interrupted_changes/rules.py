@@ -5,8 +5,10 @@ import re
 from tests.campaigns.interrupted_changes.runs import (
     BEFORE_START,
     ERROR,
+    NEW_RECORD,
     OTHER_CLUSTER,
     PROMPT,
+    REPLACED_BEFORE_RETRY,
     REPLACED_TOPIC,
     TIMEOUT,
     changed_keys,
@@ -20,20 +22,23 @@ REPORTED = "Somebody else"
 LEFT_OUT = re.compile("Stays: |cannot be undone|is not cordoned")
 # A planner avoids a broker whose log directories it could not read, so it makes another plan.
 OTHER_PLAN = "does not report its disk space"
+OUTDATED_PROMPT = "while the prompt was open"
 IDENTIFYING = ("Metadata", "DescribeCluster", "GET /v1/metadata/id")
 
 
 class Judge:
-    """Checks a run against the runs `clean` and `colleague_first`.
+    """Checks a run against the runs `clean`, `colleague_first` and `record_outside`.
 
     `clean` is the undisturbed run. `colleague_first` has the runs that start after each kind of concurrent change.
+    `record_outside` has the runs in which a record is appended before the command, and after it.
     """
 
-    def __init__(self, stage, clean, colleague_first):
+    def __init__(self, stage, clean, colleague_first, record_outside=()):
         self._stage = stage
         self._start = stage.start
         self._clean = clean
         self._colleague_first = colleague_first
+        self._record_outside = record_outside
         self._planned = changed_keys(self._start, clean.facts)
         # The plan includes what the command sets on its way, such as a throttle.
         self._touched = self._planned.union(*(changed_keys(self._start, facts) for facts in clean.trace))
@@ -51,6 +56,8 @@ class Judge:
             return
         if case.interference == OTHER_CLUSTER:
             yield from self._check_takeover(case, observed)
+        elif case.interference == NEW_RECORD and observed.before is not None:
+            yield from self._check_new_record(case, observed)
         elif observed.before is None:
             yield from self._check_result(observed)
         else:
@@ -102,9 +109,29 @@ class Judge:
                 ]:
                     yield f"{name} exits with 0, and leaves {sorted(left, key=str)}\n{step[0].output}"
 
+    def _check_new_record(self, case, observed):
+        """The result must be the same as if the record had arrived before the command, or after it.
+
+        A command may also stop without a change, if its prompt has not shown the record.
+        """
+        if case.is_typed and OUTDATED_PROMPT in observed.result.output and observed.facts == observed.after:
+            return
+        outcomes = [(run.result.code, run.facts) for run in self._record_outside]
+        if (observed.result.code, observed.facts) not in outcomes:
+            differences = [f"exit code {code} {_differences(facts, observed.facts)}" for code, facts in outcomes]
+            yield f"the result is neither that of an earlier record nor that of a later one: {differences}"
+
+    def _check_new_topic(self, observed):
+        """A retry must leave a recreated topic and its records. It may repeat other changes there."""
+        topic = self._stage.scenario.topic
+        if observed.facts.get(("topic", topic)) != observed.after["topic", topic]:
+            yield "the retry has deleted the new topic"
+        elif any(offsets[0] > 0 for key, offsets in observed.facts.items() if key[:2] == ("records", topic)):
+            yield "the retry has deleted records of the new topic"
+
     def _check_colleague(self, case, observed):
         theirs = changed_keys(observed.before, observed.after)
-        if case.interference == REPLACED_TOPIC:
+        if case.interference in (REPLACED_TOPIC, REPLACED_BEFORE_RETRY):
             topic = self._stage.scenario.topic
             theirs |= {key for key in observed.after.keys() | observed.facts.keys() if topic in key}
         first = self._colleague_first[case.interference]
@@ -112,6 +139,9 @@ class Judge:
         allowed = self._touched | changed_keys(first.after, first.facts) | theirs
         if outside := ours - allowed:
             yield f"changed outside the plan: {sorted(outside, key=str)}"
+        if case.interference == REPLACED_BEFORE_RETRY:
+            yield from self._check_new_topic(observed)
+            return
         seen_before, seen_after = self._visibility(case, observed)
         if seen_before and not seen_after:
             return  # Kafka has no compare-and-set

@@ -20,13 +20,19 @@ EARLY_TIMEOUT = "a timeout before the work"
 TIMEOUT = "a timeout after the work"
 LOST_RESPONSE = "a lost response"
 REPLACED_TOPIC = "the topic is replaced"
+REPLACED_BEFORE_RETRY = "a response is lost, and the topic is replaced before the retry"
+NEW_RECORD = "a record is appended"
 OTHER_CHANGE = "somebody else changes the resource"
 OTHER_CLUSTER = "another cluster takes the address"
 KILL = "the process is killed"
-AT_PROMPTS = (REPLACED_TOPIC, OTHER_CHANGE, OTHER_CLUSTER, KILL)
-AT_REQUESTS = (ERROR, EARLY_TIMEOUT, TIMEOUT, LOST_RESPONSE, *AT_PROMPTS)
+AT_PROMPTS = (REPLACED_TOPIC, NEW_RECORD, OTHER_CHANGE, OTHER_CLUSTER, KILL)
+AT_REQUESTS = (ERROR, EARLY_TIMEOUT, TIMEOUT, LOST_RESPONSE, REPLACED_BEFORE_RETRY, *AT_PROMPTS)
+# A read changes nothing, so there these are equivalent to TIMEOUT and REPLACED_TOPIC.
+ONLY_AT_CHANGES = (EARLY_TIMEOUT, REPLACED_BEFORE_RETRY)
 PROMPT = "a prompt"
-BEFORE_START = -1  # as the position of an interference
+# The positions of an interference that does not overlap the command.
+BEFORE_START = -1
+AFTER_END = -2
 SETTLE_S = 1
 
 
@@ -162,8 +168,20 @@ class Stage:
         self._label_topics(self.site.facts(), "the colleague's")
         return before, self.facts()
 
+    def append_record(self):
+        """Append a record to the scenario's topic, and return the cluster's facts before and after that."""
+        before = self.facts()
+        self.site.wait(scenarios.append_record(self.site.cluster, self.scenario.topic))
+        return before, self.facts()
+
+    def allows(self, interference):
+        """Return whether the scenario has the topic or the colleague that an interference needs."""
+        if interference in (REPLACED_TOPIC, REPLACED_BEFORE_RETRY, NEW_RECORD):
+            return self.scenario.topic is not None
+        return interference != OTHER_CHANGE or self.scenario.colleague is not None
+
     def colleague(self, interference):
-        if interference == REPLACED_TOPIC:
+        if interference in (REPLACED_TOPIC, REPLACED_BEFORE_RETRY):
             return scenarios.REPLACEMENT if self.scenario.topic else None
         return self.scenario.colleague if interference == OTHER_CHANGE else None
 
@@ -179,6 +197,8 @@ class Stage:
         if case.position == BEFORE_START:
             observer.interfere()
         result = site.run(_typed(line) if case.is_typed else line, home, observer, is_typed=case.is_typed)
+        if case.position == AFTER_END:
+            observer.interfere()
         site.switch_to(site.clusters[0])
         self._settled_facts()
         other = changed_keys(self._other_start, site.wait(site.clusters[1].facts()))
@@ -189,7 +209,8 @@ class Stage:
         observed = Observed(
             observer.points, result, self.facts(), observer.trace, *observer.colleague_facts, other, history
         )
-        if case.is_typed or (observed.facts == self.start and not history):
+        is_final = case.is_typed or case.interference in (NEW_RECORD, REPLACED_BEFORE_RETRY)
+        if is_final or (observed.facts == self.start and not history):
             return observed
         if history and not self.scenario.before:
             observed = observed._replace(undone=in_fork(home, lambda copy: self._run("undo --yes", copy)))
@@ -268,7 +289,11 @@ class _Interferer(Observer):
         if not self._is_due(Point(name, request.is_change)):
             return forward()
         interference = self._case.interference
-        if interference in (TIMEOUT, LOST_RESPONSE, KILL):
+        if interference == NEW_RECORD:
+            response = forward()
+            self.interfere()
+            return response
+        if interference in (TIMEOUT, LOST_RESPONSE, REPLACED_BEFORE_RETRY, KILL):
             forward()
         if interference in (ERROR, EARLY_TIMEOUT, TIMEOUT):
             return request.error(is_timeout=interference != ERROR)
@@ -279,6 +304,8 @@ class _Interferer(Observer):
         site, interference = self._stage.site, self._case.interference
         if colleague := self._stage.colleague(interference):
             self.colleague_facts = self._stage.interfere_as(colleague)
+        elif interference == NEW_RECORD:
+            self.colleague_facts = self._stage.append_record()
         elif interference == OTHER_CLUSTER:
             site.switch_to(site.clusters[1])
         elif interference == KILL:

@@ -44,7 +44,7 @@ class Scenario(NamedTuple):
     given          the command lines that set up the cluster
     prepare        further setup that needs raw requests of other clients
     before         the user's own earlier changes, which an undo reverts
-    topic          the topic that a colleague replaces; None if the command is not about a topic
+    topic          the topic that a colleague replaces or appends to; None if the command is not about a topic
     is_repeatable  whether a second call requests the same state, rather than a further change
     ignored        kinds of facts that a repeated request may change
     """
@@ -71,13 +71,22 @@ async def replace_topic(cluster, name):
     await _produce(cluster, name, 8)
 
 
+async def append_record(cluster, topic):
+    """Append a record with the current time to partition 0, if the topic exists."""
+    await asyncio.sleep(0.05)  # until all nodes have the same metadata
+    if topic in cluster[0].broker.image.topics:
+        await _produce(cluster, topic, 1)
+
+
 async def _produce(cluster, topic, count, transactional_id=None, **batch):
-    """Write to partition 0, which node 0 leads."""
+    """Write to partition 0."""
     now_ms = cluster.nodes[0].clock.timestamp_ms()
     records = build([Record(offset, now_ms, b"key", b"v") for offset in range(count)], **batch)
-    topic_id = cluster[0].broker.image.topics[topic].topic_id
-    data = produce.TopicProduceData(topic, topic_id, [produce.PartitionProduceData(0, records)])
-    response = await cluster.call(produce.ProduceRequest(transactional_id, -1, 5000, [data]))
+    metadata = cluster[0].broker.image.topics[topic]
+    data = produce.TopicProduceData(topic, metadata.topic_id, [produce.PartitionProduceData(0, records)])
+    response = await cluster.call(
+        produce.ProduceRequest(transactional_id, -1, 5000, [data]), metadata.partitions[0].leader
+    )
     assert response.responses[0].partition_responses[0].error_code == 0, response
 
 
@@ -99,6 +108,7 @@ def _schema(*fields):
 
 FILES = {
     "records.json": _records(10),
+    "old-records.json": _records(10).replace("}", ', "timestamp": 1600000000000}'),
     "dead-letters.json": '{"key": "ann", "value": "17", "headers": {"__streams.errors.topic": "orders"}}\n' * 2,
     "plan.json": _plan([0, 2], [2, 0]),
     "other-plan.json": _plan([1, 2]),
@@ -150,6 +160,13 @@ async def _stop_last_node(cluster):
 REPLACEMENT = Colleague("DescribeTopicPartitions")
 FILL = "produce orders --input json < records.json"
 ORDERS = ("topics create orders --partitions 2 --config retention.ms=7d", FILL, "topics create bystander")
+# No record of these topics is as recent as QUIET_SINCE, unless it arrives during the command.
+QUIET = (
+    "topics create orders bystander --partitions 2 --config retention.ms=-1",
+    "produce orders --input json < old-records.json",
+    "produce bystander --input json < old-records.json",
+)
+QUIET_SINCE = "2021-01-01T00:00:00.000Z"
 SPREAD = ("topics create orders --replica-assignment 0:1,1:0", FILL, "topics create bystander --replica-assignment 2")
 THREE = Layout(brokers=3)
 SET_RETENTION = "configs alter orders --add-config retention.ms=5d"
@@ -190,6 +207,12 @@ def _of_any_group(subcommand, arguments):
     setup = (*ORDERS, reset("consumer-groups", "billing", 1))
     other = Colleague("OffsetFetch", reset("consumer-groups", "billing", 3))
     return Scenario(f"groups {subcommand} {arguments}", other, setup)
+
+
+def _by_time(line):
+    """A command that turns a time into offsets, beside the groups `billing` of orders and `audit` of bystander."""
+    audit = "consumer-groups --reset-offsets --group audit --topic bystander --to-offset 2 --execute"
+    return Scenario(f"{line} {QUIET_SINCE}", None, (*QUIET, reset("consumer-groups", "billing", 1), audit))
 
 
 def _streams_scenario(line):
@@ -253,6 +276,9 @@ SCENARIOS = [
     Scenario("acls remove --topic orders --force", Colleague("DescribeAcls", REMOVE_ACL), (ADD_ACL,), topic=None),
     Scenario("acls undo", Colleague("DescribeAcls", REMOVE_ACL), before=(ADD_ACL,), topic=None),
     Scenario("delete-records orders --before latest", None, ORDERS),
+    _by_time("delete-records orders --before"),
+    _by_time("consumer-groups --reset-offsets --group billing --topic orders --execute --to-datetime"),
+    _by_time("streams-application-reset --application-id billing --input-topics orders --to-datetime"),
     *_group_scenarios("consumer-groups", "billing", "OffsetFetch"),
     *_group_scenarios("share-groups", "jobs", "DescribeShareGroupOffsets"),
     Scenario(
