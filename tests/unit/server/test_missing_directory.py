@@ -2,14 +2,17 @@
 
 import asyncio
 import errno
+from uuid import UUID
 
 import pytest
 
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.ids import NO_LEADER, NodeId
+from kcli_protocol.messages import assign_replicas_to_dirs as assignments
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.elect_leaders import ElectLeadersRequest, TopicPartitions
+from kcli_server.broker.requests.metadata_view import MetadataView
 from kcli_server.log.meta_properties import UnusableDirectory
 from kcli_server.metadata.image import Partition
 from kcli_server.node import Node
@@ -55,6 +58,26 @@ async def test_a_partition_whose_directory_is_missing_has_no_leader_until_the_di
     node = await world.start()
     assert [partition.leader for partition in partitions(node)] == [0, 0]
     assert ends(node) == [1, 1]
+    await node.stop()
+
+
+@pytest.mark.parametrize("lost_id", [UUID(int=1), UUID(int=2)], ids=["kcli", "kafka"])
+async def test_a_sole_replica_that_is_stored_as_lost_is_offline_and_gets_no_empty_log(lost_id: UUID) -> None:
+    world = await with_two_directories()
+    world.properties += ONE_DIRECTORY
+    node = await world.start()
+    (lost,) = (index for index, partition in enumerate(partitions(node)) if partition.leader == NO_LEADER)
+    image = node.broker.image
+    topic = assignments.RequestTopicData(image.topics["t"].topic_id, [assignments.RequestPartitionData(lost)])
+    directories = [assignments.RequestDirectoryData(lost_id, [topic])]
+    request = assignments.AssignReplicasToDirsRequest(0, image.brokers[NodeId(0)].epoch, directories)
+    await world.call(ApiKey.ASSIGN_REPLICAS_TO_DIRS, request, controller=True)
+    await node.stop()
+    node = await world.start()
+    await asyncio.sleep(5)
+    partition = partitions(node)[lost]
+    assert (partition.leader, partition.directories, ends(node)) == (NO_LEADER, (lost_id,), [1])
+    assert MetadataView(node.broker.image, "PLAINTEXT").offline_replicas(partition) == [0]
     await node.stop()
 
 

@@ -113,6 +113,20 @@ def test_a_classic_member_that_does_not_rejoin_in_time_is_removed() -> None:
     assert sim.heartbeat(stuck.member_id, stuck.generation) is ErrorCode.UNKNOWN_MEMBER_ID
 
 
+def test_the_rebalance_timeout_also_starts_if_a_sync_group_sends_a_classic_member_back() -> None:
+    sim = MixedGroupSimulation(t=2)
+    add_classic_clients(sim, "a")
+    run_rounds(sim)
+    stuck = sim.classics.pop("a")
+    waiting = sim.add_client("x")
+    assert sim.sync("a", stuck.member_id, stuck.generation).error_code == ErrorCode.REBALANCE_IN_PROGRESS
+    for _ in range(3):
+        assert sim.heartbeat(stuck.member_id, stuck.generation) is ErrorCode.REBALANCE_IN_PROGRESS
+        sim.advance_ms(20_000)
+        sim.poll(waiting)
+    assert ([*sim.group.members], len(waiting.assigned)) == (["x"], 2)
+
+
 def test_upgraded_group_with_only_classic_members_gets_added_partitions() -> None:
     """Downgrades are disabled here, and classic members do not look for new partitions themselves."""
     sim = MixedGroupSimulation(GroupConfig(consumer=ConsumerConfig(downgrades=False)), t=2)
