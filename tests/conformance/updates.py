@@ -3,11 +3,16 @@
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
 from pathlib import Path
+from uuid import UUID
 
+from kcli_protocol.ids import NO_LEADER, uuid_of
+from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponsePartition
 from tests.conformance import moving
 from tests.conformance.checks import Bench, Skipped
 from tests.support import ROOT
@@ -16,11 +21,13 @@ from tests.support.servers.broker import Broker, kcli
 from tests.support.servers.cluster import Cluster
 from tests.support.servers.nodes import HOST, OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS, Node
 from tests.support.waiting import free_port, until
-from tests.support.workloads.clients import create_topic, produce
+from tests.support.workloads.clients import consume, create_topic, produce
+from tests.support.workloads.raw_client import RawClient
 from tests.support.workloads.workload import Workload
 
 WAIT_S = 120
 ROUND = 100  # records that are acknowledged between two steps of an update
+ORDERS = [b"order %d" % number for number in range(10)]
 SCRAM = "SCRAM-SHA-256"
 LOGIN_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 LEVELS_4_3, LEVELS_4_4 = {"metadata.version": 30, "share.version": 1}, {"metadata.version": 33, "share.version": 2}
@@ -147,6 +154,72 @@ def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
         return f"{load.acknowledged} acknowledged records and {len(offsets)} groups are there"
 
     return check
+
+
+def lost_replica_of_1_1_0(bench: Bench) -> str:
+    """Check that a replica which 1.1.0 has stored as lost does not lead with an empty log after the update."""
+    release = _release(RELEASES["1.1.0"], bench.directory / "source-lost-replica")
+    with _cluster_with_lost_replica(bench.directory / "lost-replica", release, release) as cluster:
+        cluster.down()
+        cluster.nodes[:] = map(Broker.in_place_of, cluster.nodes)
+        damaged, healthy, controller = cluster.nodes
+        disks = damaged.properties["log.dirs"].split(",")
+        damaged.properties["log.dirs"] = next(disk for disk in disks if Path(disk).is_dir())
+        _start([controller, damaged])
+        until(lambda: damaged.node_id not in _partition(damaged).offline_replicas, WAIT_S, "the replica's new log")
+        assert _partition(damaged).leader_id == NO_LEADER, "the empty replica leads"
+        healthy.start()
+        until(lambda: len(_partition(healthy).isr_nodes) == 2, WAIT_S, "both replicas to be in sync")
+        assert [record.value for record in consume(cluster.bootstrap, "orders")] == ORDERS
+    return f"{len(ORDERS)} acknowledged records are there"
+
+
+def lost_replica_during_update(bench: Bench) -> str:
+    """Check that the controller learns of a lost replica, whether it or the broker is still on 1.1.0."""
+    release = _release(RELEASES["1.1.0"], bench.directory / "source-lost-during-update")
+    for controller, broker in (release, Broker), (Broker, release):
+        with _cluster_with_lost_replica(bench.directory / f"lost-by-{broker.__name__}", controller, broker) as cluster:
+            assert _partition(cluster.nodes[0]).leader_id == NO_LEADER, "the lost replica leads"
+    return "in both orders"
+
+
+@contextmanager
+def _cluster_with_lost_replica(directory: Path, controller: type[Node], broker: type[Node]) -> Iterator[Cluster]:
+    """Yield a cluster in which broker 0, the last leader of `orders`, has a lost replica. Broker 1 is down."""
+
+    def make(path: Path, *, node_id: int, roles: str) -> Node:
+        configs = {"log.dirs": f"{path / 'a'},{path / 'b'}", "metadata.log.dir": str(path / "data")}
+        return (broker if roles == "broker" else controller)(path, configs, node_id=node_id, roles=roles)
+
+    with Cluster(directory, brokers=2, controllers=1, make=make) as cluster:
+        damaged, healthy = cluster.brokers
+        create_topic(cluster.bootstrap, "orders", replicas=2)
+        produce(cluster.bootstrap, "orders", ORDERS)
+        until(lambda: UUID(int=0) not in _stored_directories(cluster), WAIT_S, "the replicas' directories")
+        healthy.stop()
+        damaged.stop()
+        # A broker reports a replica as lost if its log is not in the registered directory, and another one has failed.
+        (log,) = damaged.directory.glob("*/orders-0")
+        other_disk = damaged.directory / ("b" if log.parent.name == "a" else "a")
+        shutil.rmtree(log)
+        shutil.rmtree(other_disk)
+        other_disk.touch()
+        damaged.start()
+        until(lambda: UUID(int=1) in _stored_directories(cluster), WAIT_S, "the directory id of a lost replica")
+        until(lambda: damaged.node_id in _partition(damaged).offline_replicas, WAIT_S, "the replica to be offline")
+        yield cluster
+
+
+def _stored_directories(cluster: Cluster) -> list[UUID]:
+    """Return the directory ids in the latest record of the metadata log that has any."""
+    (segment,) = cluster.controllers[0].data.glob("__cluster_metadata-0/*.log")
+    dump = kcli("dump-log", "--cluster-metadata-decoder", "--files", str(segment)).stdout.decode()
+    return [uuid_of(text) for text in json.loads(re.findall(r'"directories":(\[.*?\])', dump)[-1])]
+
+
+def _partition(node: Node) -> MetadataResponsePartition:
+    with closing(RawClient(node.bootstrap)) as client:
+        return client.call(MetadataRequest([MetadataRequestTopic(name="orders")])).topics[0].partitions[0]
 
 
 def journal_of_release(commit: str) -> Callable[[Bench], str]:
