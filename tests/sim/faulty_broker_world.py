@@ -30,6 +30,7 @@ from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.client.consumer.shares.share_reader import ShareReader
 from kcli.client.consumer.topic_subscription import Subscription, TopicSelection
 from kcli.client.pipeline.client_configs import FetchConfig, ProducerConfig
+from kcli.client.pipeline.dialer import COORDINATOR
 from kcli.client.producer.sender import FailedRecords
 from kcli.client.producer.txn.periodic_transactions import PeriodicTransactions
 from kcli_protocol.api_keys import ApiKey
@@ -141,7 +142,8 @@ class World:
     def alter(self, broker: str, key: int, request: Any, response: Any) -> Any:
         """Return what the client gets in place of a response; None closes the connection."""
         self.responses[broker, key] += 1
-        if key == ApiKey.API_VERSIONS and not self._network.connection_count:
+        # The client enters the cluster here. A connection to a coordinator serves no other requests.
+        if key == ApiKey.API_VERSIONS and all(node <= COORDINATOR for node in self._network._connections):
             self._needed_brokers.add(broker)
         if broker != "node1" or key not in QUESTIONS:
             return response
