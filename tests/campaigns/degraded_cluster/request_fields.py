@@ -78,7 +78,9 @@ def field_uses(message, struct):
     defaults = struct.make()
     for name in (field.name for field in fields(message)):
         value = getattr(message, name)
-        if (tuple(value) if isinstance(value, list) else value) == getattr(defaults, name):
+        default = getattr(defaults, name)
+        # A null string has no value to lose. A null array does: it usually selects everything.
+        if value == default or (value, default) in (([], ()), (None, "")):
             continue
         yield FieldUse(f"{struct.name}.{name}", is_lost=name not in encoded)
         if value is not None and name in encoded and isinstance(encoded[name].type, Struct):
