@@ -29,7 +29,7 @@
 ##   bad-links       run the main jobs over links that are narrow or drop connections
 ##   chaos           kill and pause the nodes of a real cluster under load (SECONDS=60)
 ##   conformance     test against Apache Kafka and other clients
-##   differential    compare the broker with Apache Kafka on generated programs (SEEDS=1000, SEED=...)
+##   differential    compare the broker with Apache Kafka on generated programs (ONLY=controller, groups or logs; SEEDS=..., SEED=...)
 ##   browser         test the monitor's web UI in chromium (KAFKA=1)
 ##   hosts           test kcli hosts over SSH; needs root
 ##   containers      test the container image; needs root
@@ -133,7 +133,7 @@ guard-mutants: $(READY) ; $(BIN)/python -m tests.campaigns.safety_checks $(MUTAN
 bad-links: $(READY)    ; THOROUGH=1 $(BIN)/pytest tests/campaigns/bad_links
 chaos: $(READY)        ; $(BIN)/python -m tests.campaigns.chaos --seconds $(or $(SECONDS),60) $(CHAOS)
 conformance: $(READY)  ; $(BIN)/python -m tests.conformance
-differential: $(READY) ; $(BIN)/python -m tests.campaigns.differential --seeds $(or $(SEEDS),1000) $(if $(SEED),--seed $(SEED))
+differential: $(READY) ; $(BIN)/python -m tests.campaigns.differential $(if $(ONLY),--only $(ONLY)) $(if $(SEEDS),--seeds $(SEEDS)) $(if $(SEED),--seed $(SEED))
 browser: $(READY)      ; $(BIN)/pytest tests/browser --timeout 600 $(if $(KAFKA),--kafka)
 hosts: $(READY)        ; $(BIN)/pytest tests/hosts
 containers: $(READY)   ; $(BIN)/pytest tests/containers

@@ -23,7 +23,23 @@ def agree(program: Sequence[str], kafka_results: Sequence[str], kcli_result: str
     # If the log starts inside the first batch of an open transaction, Apache Kafka's last stable offset is before that.
     if step.startswith("read ") and "delete_records" in verbs:
         kafka_result = re.sub(r"(read_committed:) stuck$", lambda _: kcli_result.splitlines()[-1], kafka_result)
+    if _is_beyond_stable_offset(step, kafka_results[-1]) or _ends_with_its_segment(kafka_result):
+        return kcli_result in (kafka_result, kafka_result.replace("waits=False", "waits=True"))
     return kafka_result == kcli_result
+
+
+def _is_beyond_stable_offset(step: str, result: str) -> bool:
+    """Return whether a read_committed fetch begins after the LSO. Kafka then responds at once, without records."""
+    fetch = re.match(r"fetch offset=(\d+) isolation=1", step)
+    stable_offset = re.match(r"NONE .* last_stable_offset=(\d+)", result)
+    return bool(fetch and stable_offset) and int(fetch[1]) > int(stable_offset[1])
+
+
+def _ends_with_its_segment(result: str) -> bool:
+    """Return whether a fetch has all readable records, and a new segment follows. Kafka then responds at once."""
+    next_segment = re.search(r" next_segment=(\d+)", result)
+    last_offsets = re.findall(r"^\d+\.\.(\d+)", result, flags=re.MULTILINE)
+    return bool(next_segment and last_offsets) and int(last_offsets[-1]) + 1 == int(next_segment[1])
 
 
 def ends_comparison(step: str, kafka_result: str) -> bool:

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import count
+from time import monotonic
 from typing import Any
 
 from kcli.clock import wall_clock_ms
@@ -43,6 +44,8 @@ RESTART = "restart"
 
 TIMEOUT_S = 120
 TIMEOUT_MS = TIMEOUT_S * 1000
+FETCH_WAIT_MS = 700
+SLOW_FETCH_ATTEMPTS = 3
 FOREVER_MS = 2**31 - 1
 TOPIC_RESOURCE = 2
 # Retention and compaction run only during their steps.
@@ -200,16 +203,29 @@ class Player:
 
     # -- consumers
 
-    def fetch(self, offset: str, isolation: str = "0", max_bytes: str = "1048576") -> str:
+    def fetch(self, offset: str, isolation: str = "0", max_bytes: str = "1048576", min_bytes: str = "") -> str:
+        """Fetch records. With `min_bytes`, the result also says whether the broker waits for more.
+
+        It then has `next_segment` if a segment begins where the readable records end.
+        """
         partition = fetch.FetchPartition(0, fetch_offset=int(offset), partition_max_bytes=int(max_bytes))
         topic = fetch.FetchTopic(self.topic, partitions=[partition])
-        response = self._client.call(fetch.FetchRequest(isolation_level=int(isolation), topics=[topic]), 12)
+        request = fetch.FetchRequest(isolation_level=int(isolation), topics=[topic])
+        if min_bytes:
+            request.min_bytes = int(min_bytes)
+            request.max_wait_ms = FETCH_WAIT_MS
+        response, waits = self._timed_fetch(request)
         result = _only(_only(response.responses).partitions)
         aborted = result.aborted_transactions and [
             f"{self._producer_names[transaction.producer_id]}@{transaction.first_offset}"
             for transaction in result.aborted_transactions
         ]
         summary = _describe(result, "high_watermark", "last_stable_offset", "log_start_offset", aborted=aborted or [])
+        if min_bytes:
+            end_offset = result.last_stable_offset if request.isolation_level else result.high_watermark
+            summary += f" waits={waits}"
+            if (self._directory / f"{end_offset:020}.log").exists():
+                summary += f" next_segment={end_offset}"
         return "\n".join([summary, *self._describe_batches(bytes(result.records or b""))])
 
     def list_offsets(self, time: str, isolation: str = "0") -> str:
@@ -309,6 +325,15 @@ class Player:
             return None if result.error_code in RETRIABLE else result
 
         return until(attempt, TIMEOUT_S, f"the coordinator, for {request}")
+
+    def _timed_fetch(self, request: Any) -> tuple[Any, bool]:
+        """Return the response, and whether the broker waits. One slow response may be due to the machine's load."""
+        for _ in range(SLOW_FETCH_ATTEMPTS):
+            start = monotonic()
+            response = self._client.call(request, 12)
+            if not request.max_wait_ms or (monotonic() - start) * 1000 < 0.95 * request.max_wait_ms:
+                return response, False
+        return response, True
 
     def _producer(self, name: str) -> Producer:
         if name != "plain" and name not in self._producers:

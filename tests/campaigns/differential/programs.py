@@ -36,12 +36,13 @@ WEIGHTS = {
 
 
 def generate(seed: int) -> list[str]:
-    return _Generator(Random(seed)).program()
+    return _Generator(Random(seed), Random(f"fetch {seed}")).program()
 
 
 class _Generator:
-    def __init__(self, rng: Random) -> None:
+    def __init__(self, rng: Random, fetch_rng: Random) -> None:
         self._rng = rng
+        self._fetch_rng = fetch_rng  # the sizes of fetches do not affect which log a seed produces
         # Compressors differ in their output, so a program has either compression or limits in bytes.
         self._has_byte_limits = rng.random() < 0.3
         self._producers = rng.sample(["plain", *IDEMPOTENT, *TRANSACTIONAL], rng.randint(1, 4))
@@ -79,7 +80,7 @@ class _Generator:
                 producer = rng.choice(self._producers)
                 return None if producer == "plain" else f"init by={producer}"
             case "fetch":
-                return f"fetch offset={offset} isolation={rng.randint(0, 1)} max_bytes={rng.choice([1, 1 << 20])}"
+                return self._fetch(offset)
             case "list_offsets":
                 position = rng.choice(["earliest", "latest", "max", time, time])
                 return f"list_offsets time={position} isolation={rng.randint(0, 1)}"
@@ -100,6 +101,16 @@ class _Generator:
             case "delete_records":
                 return f"delete_records offset={rng.choice([-1, offset, offset, offset])}"
         return verb
+
+    def _fetch(self, offset: int) -> str:
+        step = f"fetch offset={offset} isolation={self._rng.randint(0, 1)}"
+        max_bytes = self._rng.choice([1, 1 << 20])
+        if self._fetch_rng.random() < 0.6:
+            return f"{step} max_bytes={max_bytes}"
+        # Compression and compaction give batches other sizes, so only a minimum below or above all sizes is comparable.
+        has_same_sizes = self._has_byte_limits and not self._is_compacted
+        min_bytes = self._fetch_rng.choice([1, 150, 300, 6000] if has_same_sizes else [1, 50, 1 << 20])
+        return f"{step} max_bytes={self._fetch_rng.choice([max_bytes, min_bytes])} min_bytes={min_bytes}"
 
     def _produce(self) -> str:
         rng = self._rng
