@@ -71,7 +71,7 @@ PARTS = {
     "windows-types": Part("python -m tools.portability"),
     "portable": Part("python -m tests.campaigns.portable"),
     "conformance": Part("python -m tests.conformance --only 'kafka-producer-perf-test'", need_kafka),
-    "differential": Part("python -m tests.campaigns.differential --seeds 2", need_kafka),
+    "differential": Part("python -m tests.campaigns.differential --seeds 4", need_kafka),
     "kafka-releases": Part(f"python -m tests.campaigns.kafka_releases {kafka.VERSION} --only throttle", need_kafka),
     "degraded-kafka": Part(f"python -m tests.campaigns.degraded_cluster.releases {kafka.VERSION}", need_kafka),
     "bench": Part("python -m benchmarks --smoke"),
