@@ -19,4 +19,4 @@ class KnownFault(Enum):
     UNLISTED_LEFTOVERS = "unlisted throttles of earlier plans"
     UNLISTED_WITHOUT_COPIES = "unlisted throttles of a plan that copies nothing"
     UNLISTED_AFTER_ARRIVAL = "unlisted throttles of an uncancellable move that ends in time"
-    RATE_OF_NO_RUN = "runs that keep the low rate of an earlier job for each other"
+    RATE_OF_ANOTHER_JOB = "runs that keep the low rate of another job"

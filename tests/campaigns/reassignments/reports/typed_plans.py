@@ -206,17 +206,18 @@ class TypedPlans:
         return operators
 
     def _check_blocked_runs(self, operators):
-        """Runs cannot know each other's rates, so they keep one that none of them has set. Their advice must help."""
+        """A run keeps another job's low rate if it is in use, or has replaced its own. Its advice must then help."""
         failure = "a run does not end, although all ask for a sufficient rate"
-        assert len(operators) > 1, failure
         for operator in operators:
             throttle = operator.run.state.throttle
             own_rates = {claim.value for key, claim in throttle.claims.items() if key.name in map(str, throttle.lower)}
             assert str(LOW_RATE) not in own_rates, failure
+            was_lowered_since = str(SUFFICIENT_RATE) in own_rates
+            assert len(operators) > 1 or was_lowered_since, failure
             assert any(line.endswith(f"kcli reassign throttle {SUFFICIENT_RATE}") for line in operator.output), failure
         self._run(operators[0], "throttle", str(SUFFICIENT_RATE))
         assert not self._unfinished_after_waiting(operators), "a run does not end after the command that it suggests"
-        self.counts[f"known: {KnownFault.RATE_OF_NO_RUN.value}"] += 1
+        self.counts[f"known: {KnownFault.RATE_OF_ANOTHER_JOB.value}"] += 1
 
     # -- time and failures
 
