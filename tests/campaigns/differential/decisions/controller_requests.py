@@ -60,17 +60,18 @@ class RequestGenerator:
     stopped_brokers  the ids of the brokers that have completed a controlled shutdown
     """
 
-    def __init__(self, rng: Random, directory_count: int) -> None:
+    def __init__(self, rng: Random, directory_count: int, *, switches_elr_often: bool) -> None:
         self.stopped_brokers: set[int] = set()
         self._rng = rng
         self._directory_count = directory_count
+        self._weights = WEIGHTS | ({"switch_elr": 5} if switches_elr_often else {})
         self._image = Image()
 
     def next_request(self, image: Image) -> tuple[str, Any, PartitionEntry | None]:
         """Return the name of an operation, its request, and the partition that it is about, if any."""
         self._image = image
         while True:
-            (name,) = self._rng.choices([*WEIGHTS], [*WEIGHTS.values()])
+            (name,) = self._rng.choices([*self._weights], [*self._weights.values()])
             operation = getattr(self, name)
             entry = None
             if name in BROKER_WEIGHTS:

@@ -130,7 +130,7 @@ class ControllerStep:
 
 def play(oracle: Oracle, seed: int) -> Iterator[ControllerStep]:
     rng = Random(seed)
-    generator = RequestGenerator(rng, directory_count=2 if seed % 4 == 3 else 1)
+    generator = RequestGenerator(rng, directory_count=2 if seed % 4 == 3 else 1, switches_elr_often=seed % 10 == 2)
     levels = bootstrap.bootstrap_records(levels={ELR_VERSION: int(seed % 5 > 0)})
     _begin_transaction, *records, _end_transaction = bootstrap.first_records(levels, rng.choice("122"))
     oracle.run("new", seed, *(record_format.encode(record, LATEST_METADATA_VERSION).hex() for record in records))

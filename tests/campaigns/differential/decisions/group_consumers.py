@@ -33,6 +33,7 @@ class Application:
     static_count: int
     is_cooperative: bool
     uses_regexes: bool
+    is_unstable: bool  # its consumers crash often, and all but the first have short sessions
     rebalance_timeout_ms: int
     topics: Mapping[str, Topic] = field(default_factory=dict)
     topic_names: dict[UUID, str] = field(default_factory=dict)
@@ -111,7 +112,7 @@ class ClassicConsumer(Consumer):
         metadata = consumer_protocol.encode(subscription, CONSUMER_PROTOCOL_VERSION)
         return JoinGroupRequest(
             GROUP,
-            session_timeout_ms=40_000 + 103 * self.slot,
+            session_timeout_ms=(7_000 if self.application.is_unstable and self.slot else 40_000) + 103 * self.slot,
             rebalance_timeout_ms=self.application.rebalance_timeout_ms + 107 * self.slot,
             member_id=self.member_id,
             group_instance_id=self.instance_id,

@@ -143,9 +143,11 @@ class _World:
             rng,
             static_count=rng.choice([0, 0, 2, 4]),
             is_cooperative=rng.random() < 0.5,
+            is_unstable=seed % 15 == 3,
             uses_regexes=seed % 5 == 0,
             rebalance_timeout_ms=rng.choice([25_000, 60_000]),
         )
+        self._weights = WEIGHTS | ({"crash": 20} if self._application.is_unstable else {})
         self._classic_share = (1, 0, 0.5)[seed % 3]
         self._varies_subscriptions = rng.random() < 0.5
         migration_policy = self._choose(POLICY_WEIGHTS)
@@ -200,7 +202,7 @@ class _World:
     def _next_call(self) -> tuple[Any, ...]:
         while self._wait_end_ms <= self.kcli.now.ms:
             self._consumer = self._rng.choice(self._consumers)
-            if result := getattr(self, self._choose(WEIGHTS))():
+            if result := getattr(self, self._choose(self._weights))():
                 return result if isinstance(result, tuple) else ("send", result, self._step_number)
         # A wait stops at each timer of either coordinator, so that a difference appears together with its cause.
         return "advance_to", min(self._wait_end_ms, *self.kafka.timers.values(), *self.kcli.timers.values())

@@ -51,7 +51,8 @@ def compare_decisions(name: str, seeds: Sequence[int], *, prints_steps: bool) ->
                 if prints_steps:
                     print_result(f"{number}: {_describe(step, cases)}")
                 if None in cases:
-                    kind = step.name, str(step.mismatches[cases.index(None)].field)
+                    path = step.mismatches[cases.index(None)].path
+                    kind = step.name, ".".join(key for key in path if isinstance(key, str))
                     failures_by_kind[kind].append((number, seed, _describe(step, cases)))
 
     print_result(f"{name}: {sum(map(len, failures_by_kind.values()))} of {step_count} steps have unknown differences.")
