@@ -116,6 +116,13 @@ def test_credentials_in_a_comment_do_not_reach_the_broker(template: str, warns: 
     assert ("A comment in the JAAS entry has no end" in capsys.readouterr().err) == warns
 
 
+@pytest.mark.parametrize("start", ["#", "/", "//"])
+@pytest.mark.parametrize("template", [' START name="admin"\n;', '\r\n  START it\'s old: name="admin";\r\n  ;'])
+def test_a_comment_in_a_file_ends_with_its_line(start: str, template: str) -> None:
+    text = f"KafkaClient {{\n x.IAMLoginModule required path= /a{template.replace('START', start)}\n}};"
+    assert jaas.options(jaas.entry(text, "AWS_MSK_IAM", "KafkaClient")) == {"path": "/a"}
+
+
 def test_a_listeners_user_in_a_comment_does_not_exist() -> None:
     entry = 'x.PlainLoginModule required user_ann="a" /* user_eve="e" */ user_bob="b"; // user_joe="j"'
     assert jaas.options(entry) == {"user_ann": "a", "user_bob": "b"}
