@@ -66,6 +66,15 @@ def test_certificates_that_no_connection_has_shown_get_their_own(connection):
     assert reachability.certificates(snapshot, connection) == dict.fromkeys(range(3), EXPIRY_MS)
 
 
+def test_the_certificate_of_a_live_broker_that_does_not_respond_is_unknown(cluster, connection):
+    cluster.nodes[2].away = 1000
+    pauses = []
+    ports = Ports(clock=lambda: sum(pauses), sleep=pauses.append)
+    with without_threads():
+        snapshot = take_snapshot(partial(KafkaAdmin, ports=ports), connection, LOGIN_PARTS)
+    assert (snapshot.certificates.keys(), snapshot.unknown) == ({0, 1}, {plan.CERTIFICATES: ("broker 2: no answer",)})
+
+
 def test_a_certificate_that_cannot_be_read_is_unknown(cluster, connection):
     """Broker 0 responds, but the newer metadata of broker 1 has another address for it, which closes connections."""
     new_address = cluster.advertised.pop()
