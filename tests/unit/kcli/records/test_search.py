@@ -85,9 +85,17 @@ def test_a_denied_key_schema_ends_a_search_unless_its_topic_has_binary_keys(
 ):
     schemas.failure = DENIED
     search = Search(record_filter(**conditions), RecordDecoder(lambda: schemas), is_strict=True)
-    run(search, b"7", key=earlier_key, topic=its_topic)
+    run(search, b"7", b"8", key=earlier_key, topic=its_topic)
     _, _, undecided = run(search, b"7", key=AVRO_42)
     assert (undecided is not None) == ends
+
+
+def test_a_stray_binary_key_does_not_excuse_a_denied_key_schema(schemas):
+    schemas.failure = DENIED
+    search = search_for_42(schemas)
+    run(search, b"7", key=b"\xff\1")
+    _, end, undecided = run(search, b"7", key=AVRO_42)
+    assert (end, undecided is not None) == (0, True)
 
 
 @pytest.mark.parametrize(
