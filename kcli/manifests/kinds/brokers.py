@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping
 from typing import ClassVar
 
+from kcli.brokers.unlisted import stopped_brokers
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
 from kcli.manifests.kinds.configs import ConfigsKind
@@ -42,7 +43,9 @@ class Brokers(ConfigsKind):
 
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
         def all_names() -> list[str]:
-            return [ALL_BROKERS, *(str(broker.id) for broker in admin.describe_cluster().brokers)]
+            listed = admin.describe_cluster(fenced=True).brokers
+            query.omitted.extend(f"broker {broker}, which is down" for broker in stopped_brokers(admin, listed))
+            return [ALL_BROKERS, *(str(broker.id) for broker in listed if not broker.fenced)]
 
         return self.read_configs(admin, query, self.select(query, all_names))
 

@@ -136,6 +136,14 @@ def test_an_export_and_its_update_say_which_sections_they_lack(kcli, script, tmp
     assert kcli("manifest export --update kafka.yaml") == ("kafka.yaml is unchanged.\n", err, 0)
 
 
+@pytest.mark.parametrize("stop", ["broker 2 gone", "unlisted\nbroker 2 gone"])
+def test_an_export_of_brokers_names_a_stopped_one(kcli, script, stop) -> None:
+    script(stop)
+    note = "Not exported: broker 2, which is down."
+    assert note in kcli("manifest export --with-brokers")[1].splitlines()
+    assert note not in kcli("manifest export")[1]
+
+
 def test_a_preview_warns_of_recent_producers_although_transactions_cannot_be_listed(kcli, script, tmp_path) -> None:
     script("now 1700000000000\nlog orders 0 0 5 1699999999000 1\nacl TOPIC orders User:shop WRITE")
     script("acl TOPIC orders User:ann READ")
