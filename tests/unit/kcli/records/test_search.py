@@ -14,6 +14,7 @@ from tests.support.sample_data.memory_schemas import MemorySchemas
 
 AVRO_42 = b"\0\0\0\0\1\x54"
 UUID_LIKE_A_FRAME = bytes.fromhex("0071c3e2a9d84f0b9c1d5e6f708192a3")
+BINARY_KEY = b"\xff" * len(AVRO_42)
 DENIED = RegistryError(403, 403, "Forbidden")
 DOWN = RegistryUnreachable("It is down")
 
@@ -78,7 +79,8 @@ def test_a_binary_key_that_begins_like_a_schema_id_ends_no_search(schemas, unkno
 
 @pytest.mark.parametrize("conditions", [{"texts": ["42"]}, {"key": "42"}])
 @pytest.mark.parametrize(
-    ("earlier_key", "its_topic", "ends"), [(b"\xff\1", "t", False), (b"\xff\1", "other", True), (b"text", "t", True)]
+    ("earlier_key", "its_topic", "ends"),
+    [(BINARY_KEY, "t", False), (BINARY_KEY, "other", True), (BINARY_KEY * 2, "t", True), (b"a text", "t", True)],
 )
 def test_a_denied_key_schema_ends_a_search_unless_its_topic_has_binary_keys(
     schemas, conditions, earlier_key, its_topic, ends
@@ -90,10 +92,18 @@ def test_a_denied_key_schema_ends_a_search_unless_its_topic_has_binary_keys(
     assert (undecided is not None) == ends
 
 
+def test_a_denied_id_that_two_keys_share_ends_a_search_even_among_binary_keys(schemas):
+    schemas.failure = DENIED
+    search = search_for_42(schemas)
+    run(search, *[b"7"] * 600, key=BINARY_KEY)
+    keys = [AVRO_42, AVRO_42, AVRO_42[:-1] + b"\2"]
+    assert [run(search, b"7", key=key)[2] is not None for key in keys] == [False, False, True]
+
+
 def test_a_stray_binary_key_does_not_excuse_a_denied_key_schema(schemas):
     schemas.failure = DENIED
     search = search_for_42(schemas)
-    run(search, b"7", key=b"\xff\1")
+    run(search, b"7", key=BINARY_KEY)
     _, end, undecided = run(search, b"7", key=AVRO_42)
     assert (end, undecided is not None) == (0, True)
 
