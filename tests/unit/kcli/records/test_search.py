@@ -14,6 +14,7 @@ from tests.support.sample_data.memory_schemas import MemorySchemas
 
 AVRO_42 = b"\0\0\0\0\1\x54"
 UUID_LIKE_A_FRAME = bytes.fromhex("0071c3e2a9d84f0b9c1d5e6f708192a3")
+KEY_WITH_ID_200000 = b"\0" + (200_000).to_bytes(4) + b"\x54"
 BINARY_KEY = b"\xff" * len(AVRO_42)
 DENIED = RegistryError(403, 403, "Forbidden")
 DOWN = RegistryUnreachable("It is down")
@@ -88,23 +89,24 @@ def test_a_denied_key_schema_ends_a_search_unless_its_topic_has_binary_keys(
     schemas.failure = DENIED
     search = Search(record_filter(**conditions), RecordDecoder(lambda: schemas), is_strict=True)
     run(search, b"7", b"8", key=earlier_key, topic=its_topic)
-    _, _, undecided = run(search, b"7", key=AVRO_42)
+    _, _, undecided = run(search, b"7", key=KEY_WITH_ID_200000)
     assert (undecided is not None) == ends
 
 
-def test_a_denied_id_that_two_keys_share_ends_a_search_even_among_binary_keys(schemas):
+@pytest.mark.parametrize("schema_id", [7, 100_007])
+def test_a_denied_common_id_ends_a_search_even_among_binary_keys(schemas, schema_id):
     schemas.failure = DENIED
     search = search_for_42(schemas)
     run(search, *[b"7"] * 600, key=BINARY_KEY)
-    keys = [AVRO_42, AVRO_42, AVRO_42[:-1] + b"\2"]
-    assert [run(search, b"7", key=key)[2] is not None for key in keys] == [False, False, True]
+    _, end, undecided = run(search, b"7", key=b"\0" + schema_id.to_bytes(4) + b"\x54")
+    assert (end, undecided is not None) == (0, True)
 
 
 def test_a_stray_binary_key_does_not_excuse_a_denied_key_schema(schemas):
     schemas.failure = DENIED
     search = search_for_42(schemas)
     run(search, b"7", key=BINARY_KEY)
-    _, end, undecided = run(search, b"7", key=AVRO_42)
+    _, end, undecided = run(search, b"7", key=KEY_WITH_ID_200000)
     assert (end, undecided is not None) == (0, True)
 
 
