@@ -49,7 +49,7 @@ def test_validate_only_and_auto_creation_decide_if_a_request_is_read_only():
 def test_read_only_guard_blocks_mutating_requests_of_the_admin_client(connection):
     with admin_client.connect(connection) as admin:
         for name in sorted(NAMES - READING):
-            request = type(f"{name}Request", (), {})()
+            request = type(f"{name}Request", (), {"allow_replication_factor_change": True})()
             for send in (admin.request_from, admin.change_at):
                 with pytest.raises(ChangeNotAllowed):
                     send(0, request)
