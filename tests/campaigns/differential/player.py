@@ -223,6 +223,7 @@ class Player:
         summary = _describe(result, "high_watermark", "last_stable_offset", "log_start_offset", aborted=aborted or [])
         if min_bytes:
             end_offset = result.last_stable_offset if request.isolation_level else result.high_watermark
+            end_offset = max(end_offset, result.log_start_offset)  # Kafka's last stable offset can be lower
             summary += f" waits={waits}"
             if (self._directory / f"{end_offset:020}.log").exists():
                 summary += f" next_segment={end_offset}"
