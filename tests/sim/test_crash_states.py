@@ -30,6 +30,7 @@ def test_a_log_recovers_from_every_crash(worker: int) -> None:
     assert judged >= TARGET_STATES / SHARDS
 
 
+@pytest.mark.timeout(600)
 def test_a_log_recovers_from_every_crash_while_it_is_compacted() -> None:
     judged, seed = 0, 0
     while judged < TARGET_COMPACTION_STATES:
