@@ -21,6 +21,7 @@ VARYING = {
     r"/\S*/kcli-last-release-\w+/\w+": "DIRECTORY",
     rf"{NUMBER} ?(ms|s|seconds?)\b": "# s",
     r" +# s +": " # s ",  # a table pads a time to the width of its column
+    r"# s ago +\t": "# s ago\t",
     r"\bproducer_id=\d+": "producer_id=ID",  # each broker has its own block of them
     r"""(?i)((?:seconds|ms|timestamp|time)\w*": )-?[\d.]+""": r"\1#",
 }

@@ -70,6 +70,11 @@ def test_a_pipe_may_gain_lines_but_not_change_them():
     assert kinds("topics list", old, shown('{\n  "name": "orders"\n}'), Caller.PIPE) == ["output"]
 
 
+def test_an_age_may_have_more_digits_and_so_less_padding():
+    old, new = shown("0\t9 ms ago  \tLeader"), shown("0\t12 ms ago \tLeader")
+    assert kinds("metadata-quorum describe --replication --human-readable", old, new, Caller.PIPE) == []
+
+
 def test_a_benchmark_result_may_have_another_patch_version():
     assert kinds("perf produce --json", shown('"kcli": "1.0.0"'), shown('"kcli": "1.0.1"'), Caller.PIPE) == []
 
