@@ -5,6 +5,7 @@ data directory that Apache Kafka wrote (or an archive of one), `--record NAME ..
 """
 
 import argparse
+import signal
 import subprocess
 import sys
 import tempfile
@@ -127,6 +128,7 @@ def main() -> int:
     parser.add_argument("--disk", type=Path)
     parser.add_argument("--record", nargs="+", choices=recording.names(), default=[])
     args = parser.parse_args()
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ignores it, and so would its children
     try:
         if args.record:
             for name in args.record:
