@@ -59,7 +59,7 @@ def decoded_forms(document):
 
 
 def random_searches(seed, characters):
-    """Yield each text, what the filter finds, and what is found by decoding each document and then searching it."""
+    """Yield what the filter finds, and what is found by decoding each document and then searching it."""
     rng = Random(seed)
     forms = {document: decoded_forms(document) for document in random_documents(rng, characters)}
     for *_, string in forms.values():
@@ -67,33 +67,20 @@ def random_searches(seed, characters):
         ignore_case = rng.random() < 0.3
         fold = str.lower if ignore_case else str
         expected = [document for document in forms if any(fold(text) in fold(form) for form in forms[document])]
-        yield text, matches(forms, text, ignore_case=ignore_case), expected
+        yield matches(forms, text, ignore_case=ignore_case), expected
 
 
 @pytest.mark.parametrize("seed", seeds(3, thorough=200))
 @pytest.mark.parametrize("characters", [CHARACTERS, CHARACTERS + "\\" * 4], ids=["plain", "backslashes"])
 def test_the_filter_equals_decoding_and_then_searching(seed, characters):
-    for text, actual, expected in random_searches(seed, characters):
-        assert [found for found in actual if found in expected or not is_known_extra_match(text, found)] == expected
-
-
-def is_known_extra_match(text, document):
-    string = decoded_forms(document)[-1]
-    return string.endswith("\\") and json.dumps(text)[1:-1] in string
-
-
-def test_a_string_that_ends_in_a_backslash_is_unescaped_once_more():
-    """A known limit: its end looks like a quote of nested JSON in a log line, which has its backslashes doubled."""
-    directory, file = json.dumps("C:\\new\\"), json.dumps("C:\\new")
-    assert matches([directory, file], "\n") == [directory]
-    log_line = repr(json.dumps({"body": json.dumps({"name": "Müller"})}))
-    assert matches([log_line], "Müller") == [log_line]
+    for actual, expected in random_searches(seed, characters):
+        assert actual == expected
 
 
 @pytest.mark.parametrize("seed", seeds(3, thorough=200))
 def test_the_filter_misses_no_string_with_quotes(seed):
     """It may find more: a quote also matches the end of a string, and a string with quotes counts as JSON."""
-    for _, actual, expected in random_searches(seed, CHARACTERS + '"\\' * 4):
+    for actual, expected in random_searches(seed, CHARACTERS + '"\\' * 4):
         assert set(actual) >= set(expected)
 
 
@@ -118,3 +105,8 @@ def test_each_of_several_strings_may_be_escaped():
 def test_invalid_escapes_and_binary_data_do_not_hide_a_match():
     value = b'\0\xff"\\x \\u12 \\ud83d \xfe M\\u00fcller\\'
     assert record_filter(texts=["Müller"]).selects(Record(0, 0, None, value))
+
+
+def test_nested_json_is_found_in_a_log_line_that_has_its_backslashes_doubled():
+    log_line = repr(json.dumps({"body": json.dumps({"name": "Müller"})}))
+    assert matches([log_line], "Müller") == [log_line]
