@@ -1,17 +1,20 @@
 """A filter finds a string however a JSON serializer has escaped it."""
 
 import json
+import re
 from random import Random
 
 import pytest
 
 from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.records.plan.json_escapes import MAX_DEPTH
 from kcli.records.plan.record_filter import record_filter
 from kcli_protocol.records.batch import Record, header
 from kcli_protocol.records.build import build
 from tests.support.thorough import seeds
 
 CHARACTERS = "aZn u0üÜЖж€😀\u2028/&<>='+`\n\t\b\x01"
+ESCAPE = re.compile(r'\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])')
 
 
 def serializer(*, only_ascii=False, as_unicode="", slash="/", digits=str.lower):
@@ -58,11 +61,19 @@ def decoded_forms(document):
     return [document, *decoded_forms(json.loads(document)["v"])] if document.startswith("{") else [document]
 
 
-def random_searches(seed, characters):
+def searched_forms(document):
+    """Add the forms that the manual names as a limit: a string that ends in a backslash is unescaped further."""
+    forms = decoded_forms(document)
+    while len(forms) <= MAX_DEPTH and any(form.endswith("\\") for form in forms[-2:]):
+        forms.append(ESCAPE.sub(lambda escape: json.loads(f'"{escape[0]}"'), forms[-1] + '"').removesuffix('"'))
+    return forms
+
+
+def random_searches(seed, characters, forms_of):
     """Yield what the filter finds, and what is found by decoding each document and then searching it."""
     rng = Random(seed)
-    forms = {document: decoded_forms(document) for document in random_documents(rng, characters)}
-    for *_, string in forms.values():
+    forms = {document: forms_of(document) for document in random_documents(rng, characters)}
+    for *_, string in map(decoded_forms, forms):
         text = string[rng.randrange(4) :][: rng.randint(1, 4)]
         ignore_case = rng.random() < 0.3
         fold = str.lower if ignore_case else str
@@ -73,14 +84,14 @@ def random_searches(seed, characters):
 @pytest.mark.parametrize("seed", seeds(3, thorough=200))
 @pytest.mark.parametrize("characters", [CHARACTERS, CHARACTERS + "\\" * 4], ids=["plain", "backslashes"])
 def test_the_filter_equals_decoding_and_then_searching(seed, characters):
-    for actual, expected in random_searches(seed, characters):
+    for actual, expected in random_searches(seed, characters, searched_forms):
         assert actual == expected
 
 
 @pytest.mark.parametrize("seed", seeds(3, thorough=200))
 def test_the_filter_misses_no_string_with_quotes(seed):
     """It may find more: a quote also matches the end of a string, and a string with quotes counts as JSON."""
-    for actual, expected in random_searches(seed, CHARACTERS + '"\\' * 4):
+    for actual, expected in random_searches(seed, CHARACTERS + '"\\' * 4, decoded_forms):
         assert set(actual) >= set(expected)
 
 
@@ -110,3 +121,10 @@ def test_invalid_escapes_and_binary_data_do_not_hide_a_match():
 def test_nested_json_is_found_in_a_log_line_that_has_its_backslashes_doubled():
     log_line = repr(json.dumps({"body": json.dumps({"name": "Müller"})}))
     assert matches([log_line], "Müller") == [log_line]
+
+
+def test_a_string_that_ends_in_a_backslash_is_taken_for_such_a_log_line():
+    """The extra matches are a documented limit, which the output of 1.1.0 has."""
+    directories = [json.dumps("C:\\new\\"), json.dumps("\\\\nas\\")]
+    files = [json.dumps("C:\\new"), json.dumps("\\\\nas")]
+    assert matches([*directories, *files], "\n") == directories
