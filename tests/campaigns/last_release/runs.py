@@ -31,6 +31,8 @@ from tests.support.servers.nodes import HOST
 
 LAYOUT = Layout(brokers=3, has_registry=True)
 SETTLE_S = 1
+# A write rate is a size divided by an age. At this age of the logs, the seconds that a run takes hardly count.
+LOG_AGE_S = 210
 SHELLS = {Caller.TYPED: Shell.INTERACTIVE, Caller.SCRIPT: Shell.SCRIPT}
 ERRORS_FILE = "errors.txt"
 # How often these are sent depends on the timing, and they change nothing that lasts.
@@ -97,6 +99,7 @@ class Stage(Site):
         self._program = None
         administrator = directory / "administrator"
         self.require([contexts[0], f"context use {CONTEXT}", *plays.CONTENTS], administrator)
+        self.pass_time(LOG_AGE_S)
 
     def call_kcli(self, words):
         sys.addaudithook(self._allow_only_own_ports)
