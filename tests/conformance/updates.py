@@ -48,6 +48,7 @@ RELEASES = {
     "1.0.0": "08419877",
     "1.0.1": "15de8bfc",
     "1.1.0": "3cbaa157",
+    "1.1.1": "7147d2afd",
 }
 LAST_RELEASE = [*RELEASES][-1]
 BEFORE_CHANGES = (
