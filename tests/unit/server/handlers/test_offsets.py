@@ -85,6 +85,19 @@ async def test_list_offsets_hides_records_above_the_high_watermark() -> None:
     assert (await find(p, 200, replica_id=2))[2] == 1
 
 
+@pytest.mark.parametrize("isolation_level", [0, 1])
+async def test_the_debugging_replica_id_gets_the_log_end_of_a_leader_or_a_follower(isolation_level: int) -> None:
+    p = plane(a=1)
+    p.publish(p.registration("a", epoch=1, replicas=(1, 2), isr=(1, 2), partition_epoch=1))
+    append(p, 100, 200, 300)
+    assert await find(p, -1, isolation_level=isolation_level) == (0, -1, 0, 1)
+    assert await find(p, -1, isolation_level=isolation_level, replica_id=-2) == (0, -1, 3, 1)
+    p.publish(p.registration("a", leader=2, epoch=2, replicas=(1, 2), isr=(1, 2), partition_epoch=2))
+    assert await find(p, -1, isolation_level=isolation_level, replica_id=-2) == (0, -1, 3, 2)
+    for replica_id in (-1, 2):
+        assert (await find(p, -1, replica_id=replica_id))[0] == ErrorCode.NOT_LEADER_OR_FOLLOWER
+
+
 async def test_read_committed_list_offsets_stops_at_the_last_stable_offset() -> None:
     p = plane(a=1)
     append(p, 100)
