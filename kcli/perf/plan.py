@@ -14,8 +14,9 @@ class Pace:
     `target` is in records per second; a negative target means no limit.
     """
 
-    def __init__(self, target: float) -> None:
+    def __init__(self, target: float, min_pause_ms: float = MIN_PAUSE_MS) -> None:
         self.target = target
+        self._min_pause_ms = min_pause_ms
 
     @property
     def limited(self) -> bool:
@@ -39,7 +40,7 @@ class Pace:
 
         There is a minimum pause, because sending few records costs as much as sending many.
         """
-        return max(self.moment_ms(sent), elapsed_ms + MIN_PAUSE_MS)
+        return max(self.moment_ms(sent), elapsed_ms + self._min_pause_ms)
 
 
 class TopicTurns:
