@@ -127,6 +127,36 @@ async def test_a_connection_with_nothing_left_to_store_frees_its_place_at_once(b
     assert (stored_keys(world), len(registry(world))) == ([b"a"], 0)
 
 
+async def is_bystander_served(world: ShareNode) -> bool:
+    """Return whether the large request of a client without a quota is stored within a second."""
+    await send(world, produce_frame(b"bystander", READ_MAX_BYTES + 1000, client_id="bystander"))
+    await asyncio.sleep(1)
+    return b"bystander" in stored_keys(world)
+
+
+@pytest.mark.parametrize("next_size", [10, READ_MAX_BYTES + 1000])
+@pytest.mark.parametrize(("acks", "closes"), [(0, True), (0, False), (1, False), (-1, False)])
+async def test_throttled_producers_hold_no_memory_that_others_need(acks: int, closes: bool, next_size: int) -> None:
+    world = await started()
+    await set_quota(world, 1000)
+    for key in (b"a", b"b"):
+        requests = produce_frame(key, READ_MAX_BYTES + 1000, acks=acks) + produce_frame(b"next", next_size, acks=acks)
+        await (send_and_close if closes else send)(world, requests)
+    await asyncio.sleep(0.5)
+    assert (sorted(stored_keys(world)), len(registry(world)), registry(world).held_bytes) == ([b"a", b"b"], 2, 0)
+    assert await is_bystander_served(world)
+
+
+async def test_large_requests_behind_held_requests_take_no_memory_that_others_need(tmp_path: Path) -> None:
+    async with InterceptedNode(tmp_path, LIMITS) as world:
+        world.fault("Fetch", hold=True)
+        for _ in range(2):
+            await send(world, endless_fetch() + produce_frame(b"next", READ_MAX_BYTES + 1000))
+        await asyncio.sleep(0.5)
+        assert await is_bystander_served(world)
+        assert stored_keys(world) == [b"bystander"]
+
+
 @pytest.mark.parametrize("count", [4, 100], ids=["the close was seen", "the close is behind unread requests"])
 async def test_a_reset_drops_the_requests_of_closed_producers(count: int) -> None:
     world = await started()

@@ -45,6 +45,11 @@ class ConnectionLimits:
     max_connection_creation_rate_of_listener: Mapping[str, int] = field(default_factory=dict)
 
     @property
+    def limits_memory(self) -> bool:
+        """Whether a connection may have to wait for the memory of a large frame."""
+        return self.queued_max_request_bytes > 0
+
+    @property
     def busy_buffer_bytes(self) -> int:
         """The size up to which the receive buffer grows for a client that sends faster than it is served."""
         is_limited = self.queued_max_request_bytes >= 0 or self.socket_request_max_bytes < READ_TOGETHER_BYTES

@@ -21,8 +21,8 @@ from tests.support.workloads.raw_client import KEYS
 class InterceptedNode(ShareNode):
     """A node with the topics `orders` and `users` (two partitions), and an additional SASL listener."""
 
-    def __init__(self, directory: Path) -> None:
-        super().__init__(sasl_node.PROPERTIES)
+    def __init__(self, directory: Path, properties: str = "") -> None:
+        super().__init__(sasl_node.PROPERTIES + properties)
         self.cluster = LocalCluster(str(directory))
         self.interceptor: Interceptor
         self.connection: Connection
