@@ -42,3 +42,22 @@ async def test_a_failed_producer_id_block_request_is_retried_on_next_call() -> N
         await ids.next()
     controller.fails = False
     assert await ids.next() == 2000
+
+
+@pytest.mark.parametrize(
+    ("controller_error", "client_error"),
+    [
+        (ErrorCode.NOT_CONTROLLER, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS),
+        (ErrorCode.STALE_BROKER_EPOCH, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS),
+        (ErrorCode.CLUSTER_AUTHORIZATION_FAILED, ErrorCode.CLUSTER_AUTHORIZATION_FAILED),
+    ],
+)
+async def test_a_failed_allocation_is_retriable_unless_access_is_denied(
+    controller_error: ErrorCode, client_error: ErrorCode
+) -> None:
+    async def allocate() -> tuple[int, int]:
+        raise Rejected(controller_error)
+
+    with pytest.raises(Rejected) as rejection:
+        await ProducerIdManager(allocate).next()
+    assert rejection.value.code == client_error
