@@ -53,8 +53,9 @@ def total(stats: RunStats, *, steady: bool = False) -> str:
 def corrected(latencies: Latencies, target: float) -> str:
     """Format latencies corrected for coordinated omission: measured from each record's scheduled send time."""
     p50, p95, p99, p999 = map(int, latencies.percentiles())
+    rate = f"{target:.0f}" if target >= 100_000 else f"{target:g}"  # `g` would round a larger one to an exponent
     return (
-        f"Counted from the moment when each record was due at {target:g} records/sec (corrected for coordinated "
+        f"Counted from the moment when each record was due at {rate} records/sec (corrected for coordinated "
         f"omission): {decimal(latencies.average_ms, 2)} ms avg latency, {decimal(latencies.max_ms, 2)} ms max latency, "
         f"{p50} ms 50th, {p95} ms 95th, {p99} ms 99th, {p999} ms 99.9th."
     )
