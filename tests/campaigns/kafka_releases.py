@@ -33,6 +33,7 @@ from tests.campaigns.cluster_states import apache_kafka
 from tests.campaigns.unfenced_broker import check_lagging_original, check_unfenced_broker
 from tests.support.apache_kafka.kafka_releases import RELEASES, ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import RunningKcli
+from tests.support.shards import add_shard_option
 from tests.support.waiting import SLOW_STEP_S, until
 from tests.support.workloads.clients import consume, produce
 
@@ -226,34 +227,52 @@ def play_guides(version: str, directory: Path, *, keeps_home: bool) -> None:
     print_result(f"{version}: the guides work with {'one home' if keeps_home else 'a new home for each line'}")
 
 
+def check_throttle(version: str, directory: Path) -> None:
+    directory.mkdir()
+    with ReleaseCluster(version, directory, brokers=3, properties=BROKER_CONFIGS) as cluster:
+        Campaign(cluster, directory).run()
+
+
+def check_guides(version: str, directory: Path) -> None:
+    if version != ZOOKEEPER_RELEASE:
+        play_guides(version, directory.with_name("one-home"), keeps_home=True)
+        play_guides(version, directory.with_name("new-homes"), keeps_home=False)
+
+
+def check_states(version: str, directory: Path) -> None:
+    if version == RELEASES[-1]:
+        assert not apache_kafka.play(version, directory), "the readers disagree"
+
+
+CHECKS = {
+    "throttle": check_throttle,
+    "fencing": check_unfenced_broker,
+    "lagging": check_lagging_original,
+    "guides": check_guides,
+    "states": check_states,
+    "links": check_links,
+}
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("versions", nargs="*", metavar="VERSION", default=RELEASES)
-    parser.add_argument("--only", choices=["throttle", "fencing", "lagging", "guides", "states", "links"])
+    parser.add_argument("--only", choices=CHECKS)
+    add_shard_option(parser)
     options = parser.parse_args()
-    failed_versions = []
-    for version in options.versions:
-        with tempfile.TemporaryDirectory(prefix="kcli-releases-") as name:
+    cases = [(version, name) for version in options.versions for name in CHECKS if options.only in (None, name)]
+    failures = []
+    for version, name in options.shard.select(cases):
+        with tempfile.TemporaryDirectory(prefix="kcli-releases-") as directory:
             try:
-                if options.only in (None, "throttle"):
-                    with ReleaseCluster(version, Path(name), brokers=3, properties=BROKER_CONFIGS) as cluster:
-                        Campaign(cluster, Path(name)).run()
-                if options.only in (None, "fencing"):
-                    check_unfenced_broker(version, Path(name, "fencing"))
-                if options.only in (None, "lagging"):
-                    check_lagging_original(version, Path(name, "lagging"))
-                if options.only in (None, "guides") and version != ZOOKEEPER_RELEASE:
-                    play_guides(version, Path(name, "one-home"), keeps_home=True)
-                    play_guides(version, Path(name, "new-homes"), keeps_home=False)
-                if options.only in (None, "states") and version == RELEASES[-1]:
-                    assert not apache_kafka.play(version, Path(name, "states")), "the readers disagree"
-                if options.only in (None, "links"):
-                    check_links(version, Path(name, "links"))
+                CHECKS[name](version, Path(directory, name))
             except (AssertionError, TimeoutError):
                 traceback.print_exc()
-                failed_versions.append(version)
-    print_result(f"Failed on {', '.join(failed_versions)}." if failed_versions else "All releases passed.")
-    return 1 if failed_versions else 0
+                failures.append(
+                    f"To repeat: {sys.executable} -m tests.campaigns.kafka_releases {version} --only {name}"
+                )
+    print_result("\n".join(failures) or "All checks passed.")
+    return 1 if failures else 0
 
 
 if __name__ == "__main__":

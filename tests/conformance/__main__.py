@@ -5,6 +5,7 @@ data directory that Apache Kafka wrote (or an archive of one), `--record NAME ..
 """
 
 import argparse
+import shlex
 import signal
 import subprocess
 import sys
@@ -38,6 +39,7 @@ from tests.conformance import (
 from tests.conformance.checks import Bench, Skipped
 from tests.support.apache_kafka.kafka import KafkaBroker, Unavailable
 from tests.support.servers.broker import Broker
+from tests.support.shards import add_shard_option
 
 TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("kafka-topics on our broker", checks.same_as_recorded("topics")),
@@ -127,6 +129,7 @@ def main() -> int:
     parser.add_argument("--only", default="")
     parser.add_argument("--disk", type=Path)
     parser.add_argument("--record", nargs="+", choices=recording.names(), default=[])
+    add_shard_option(parser)
     args = parser.parse_args()
     signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job ignores it, and so would its children
     try:
@@ -135,14 +138,21 @@ def main() -> int:
                 say(f"{name}: {recording.record(name)} calls")
             return 0
         table = [*TABLE, *([("moving in: the given folder", moving.from_given_disk)] if args.disk else [])]
-        return run([entry for entry in table if args.only in entry[0]], args.disk)
+        rows = args.shard.select(table, lambda row: group_of(row[0]))
+        return run([row for row in rows if args.only in row[0]], args.disk)
     except Unavailable as e:
         say(str(e))
         return 1
 
 
+def group_of(name: str) -> str:
+    """The steps of a mixed cluster build on one another, so they run together. Every other row stands alone."""
+    return name.partition(": ")[0] if name.startswith("mixed (") else name
+
+
 def run(table: list[tuple[str, Callable[[Bench], str]]], disk: Path | None) -> int:
     failed: list[tuple[str, BaseException]] = []
+    skipped: list[tuple[str, Skipped]] = []
     width = max(len(name) for name, _ in table)
     with tempfile.TemporaryDirectory(prefix="kcli-conformance-") as directory:
         bench = Bench(Path(directory), disk)
@@ -153,12 +163,17 @@ def run(table: list[tuple[str, Callable[[Bench], str]]], disk: Path | None) -> i
                     result, note = "passed", check(bench)
                 except Skipped as e:
                     result, note = "skipped", str(e)
+                    skipped.append((name, e))
                 except (AssertionError, OSError, subprocess.SubprocessError, KafkaException) as e:
                     result, note = "FAILED", str(e).partition("\n")[0][:120]
                     failed.append((name, e))
                 say(f"{name.ljust(width)}  {result}  {monotonic() - started:6.1f} s  {note}")
+    for name, reason in skipped:
+        say(f"SKIPPED {name}: {reason}")
     for name, error in failed:
-        say(f"\n{name}: {error}")
+        selection = shlex.quote(group_of(name))
+        say(f"\n{name}: {error}\nTo repeat: {sys.executable} -m tests.conformance --only {selection}")
+    say(f"{len(table)} rows, {len(failed)} failed, {len(skipped)} skipped")
     return 1 if failed else 0
 
 

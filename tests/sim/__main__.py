@@ -10,7 +10,7 @@ import logging
 import os
 import sys
 import traceback
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from multiprocessing import get_context
@@ -21,6 +21,8 @@ import tests.support.frozen_values  # noqa: F401
 from tests.sim import story
 from tests.sim.tally import Tally
 from tests.sim.worlds import KINDS, kind_of, play
+from tests.support.shards import add_shard_option
+from tests.support.thorough import FIRST_SEED
 
 CHUNK = 5  # seeds that a process takes at a time
 STORIES = 5  # failures that are reported in full
@@ -51,7 +53,7 @@ def run_seed(seed: int, kind: str | None) -> Played:
         return Played(seed, chosen, Tally(), story.summarize(seed, chosen, replay_error, lines))
 
 
-def run_seeds(seeds: range, kind: str | None, jobs: int) -> Iterator[Played]:
+def run_seeds(seeds: Sequence[int], kind: str | None, jobs: int) -> Iterator[Played]:
     if jobs == 1 or len(seeds) == 1:
         yield from (run_seed(seed, kind) for seed in seeds)
         return
@@ -64,14 +66,15 @@ def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.sim", description=__doc__)
     parser.add_argument("--seeds", type=int, default=100, help="how many worlds")
     parser.add_argument("--seed", type=int, help="play this one only")
-    parser.add_argument("--first", type=int, default=0, help="the first seed")
+    parser.add_argument("--first", type=int, default=FIRST_SEED, help="the first seed; the default follows TEST_SEED")
+    add_shard_option(parser)
     parser.add_argument("--world", choices=KINDS, help="one kind of world only; default what each seed says")
     parser.add_argument("--trace", action="store_true", help="print what happens, line by line")
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="processes")
     args = parser.parse_args()
     if args.trace and args.seed is not None:
         return traced(args.seed, args.world)
-    seeds = range(args.first, args.first + args.seeds) if args.seed is None else range(args.seed, args.seed + 1)
+    seeds = args.shard.select(range(args.first, args.first + args.seeds)) if args.seed is None else [args.seed]
     started, total, kinds, failed = perf_counter(), Tally(0), dict.fromkeys(KINDS, 0), list[Played]()
     for outcome in run_seeds(seeds, args.world, args.jobs):
         total += outcome.tally

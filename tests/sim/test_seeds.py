@@ -4,7 +4,7 @@ import pytest
 
 from tests.sim.planted import MUTANTS
 from tests.sim.worlds import KINDS, play
-from tests.support.thorough import TEST_SEED
+from tests.support.thorough import FIRST_SEED
 
 pytestmark = pytest.mark.timeout(300)
 
@@ -26,4 +26,4 @@ def test_seed_that_catches_a_mutant_passes_on_unmutated_code(kind: str, seed: in
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_each_simulation_keeps_its_invariants_with_the_test_runs_seed(kind: str) -> None:
-    play_and_name(kind, TEST_SEED)
+    play_and_name(kind, FIRST_SEED)

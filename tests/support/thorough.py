@@ -1,10 +1,12 @@
-"""How many seeds and examples a random test tries: some in `make test`, and many more in `make thorough`."""
+"""Which seeds a random test tries: some in `make test`, many more in `make thorough`, and new ones with TEST_SEED."""
 
 import os
 
 IS_THOROUGH = os.environ.get("THOROUGH") == "1"
 # The same code gets the same result, unless TEST_SEED is set. The nightly run sets it, to try new seeds and examples.
-TEST_SEED = int(os.environ.get("TEST_SEED", 0))
+TEST_SEED = int(os.environ.get("TEST_SEED") or 0)
+# No test or campaign has a million seeds, so two values of TEST_SEED share none.
+FIRST_SEED = TEST_SEED * 1_000_000
 
 
 def tries(usual: int, *, thorough: int) -> int:
@@ -12,4 +14,5 @@ def tries(usual: int, *, thorough: int) -> int:
 
 
 def seeds(usual: int, *, thorough: int, first: int = 0) -> range:
-    return range(first, first + tries(usual, thorough=thorough))
+    """Return seeds that change with TEST_SEED. A test that needs a particular seed lists it instead."""
+    return range(FIRST_SEED + first, FIRST_SEED + first + tries(usual, thorough=thorough))

@@ -13,12 +13,14 @@ import tempfile
 from pathlib import Path
 
 from tests.campaigns.interrupted_changes.clock import CLOCK
+from tests.support.shards import add_shard_option
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", default="", metavar="REGEX", help="only the lines that match")
     parser.add_argument("--sample", action="store_true", help="only the lines of make smoke")
+    add_shard_option(parser)
     arguments = parser.parse_args()
     CLOCK.install()
     for name in [name for name in os.environ if name.startswith("KCLI_")]:
@@ -32,7 +34,7 @@ def main():
     logging.getLogger().addHandler(logging.NullHandler())  # for the nodes
     lines = [
         line
-        for line in delayed_runs.LINES
+        for line in arguments.shard.select(delayed_runs.LINES)
         if re.search(arguments.only, line.text) and (not arguments.sample or re.match(delayed_runs.SAMPLE, line.text))
     ]
     failed = 0

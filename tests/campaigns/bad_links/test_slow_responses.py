@@ -20,6 +20,7 @@ pytestmark = [pytest.mark.long, pytest.mark.timeout(3600 if IS_THOROUGH else 600
 STALL_S = 3
 
 
+@pytest.mark.campaign
 def test_commands_end_as_they_do_without_a_delay():
     """The campaign runs in a separate process, which replaces the clock and forks for every run."""
     command = [sys.executable, "-m", "tests.campaigns.bad_links.slow_responses", *([] if IS_THOROUGH else ["--sample"])]

@@ -9,12 +9,14 @@ import tempfile
 from pathlib import Path
 
 from tests.campaigns.interrupted_changes.clock import CLOCK
+from tests.support.shards import add_shard_option
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--only", default="", metavar="REGEX", help="only the states whose name matches")
     parser.add_argument("--without-advice", action="store_true", help="do not run the commands that are suggested")
+    add_shard_option(parser)
     arguments = parser.parse_args()
     CLOCK.install()
     for name in [name for name in os.environ if name.startswith("KCLI_")]:
@@ -27,7 +29,7 @@ def main() -> int:
 
     import_commands()
     logging.getLogger().addHandler(logging.NullHandler())  # for the nodes
-    names = [name for name in STATES if re.search(arguments.only, name)]
+    names = arguments.shard.select(name for name in STATES if re.search(arguments.only, name))
     with tempfile.TemporaryDirectory() as directory:
         failed = readers.play(SimulatedStage(Path(directory)), names, follows_advice=not arguments.without_advice)
     return 1 if failed or not names else 0

@@ -13,6 +13,7 @@ SAMPLE = ["--without-advice", "--only", "refill|disk|destination|pause|cordon|st
 
 @pytest.mark.timeout(1800 if IS_THOROUGH else 600)
 @pytest.mark.long
+@pytest.mark.campaign
 def test_all_readers_agree_on_the_state_of_a_cluster_and_their_advice_works():
     """The campaign runs in a separate process, which replaces the clock and forks for every state."""
     command = [sys.executable, "-m", "tests.campaigns.cluster_states", *([] if IS_THOROUGH else SAMPLE)]

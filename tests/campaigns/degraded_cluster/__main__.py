@@ -12,6 +12,7 @@ import sys
 import textwrap
 
 from tests.campaigns.interrupted_changes.clock import CLOCK
+from tests.support.shards import add_shard_option
 
 
 def main() -> int:
@@ -21,6 +22,7 @@ def main() -> int:
     parser.add_argument("--accounts", default="", metavar="REGEX", help="only these, such as 'without Topic:Read'")
     parser.add_argument("--sample", action="store_true", help="only the runs of make smoke")
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    add_shard_option(parser)
     arguments = parser.parse_args()
     CLOCK.install()
     for name in [name for name in os.environ if name.startswith("KCLI_")]:
@@ -33,7 +35,7 @@ def main() -> int:
     samples = {line: f"^{line.sample}$" for line in candidates if line.sample}
     chosen = [
         (line, samples.get(line) if arguments.sample else arguments.accounts)
-        for line in candidates
+        for line in arguments.shard.select(candidates)
         if re.search(arguments.only, line.text)
     ]
     runs = 0

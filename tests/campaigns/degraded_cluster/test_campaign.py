@@ -64,6 +64,7 @@ def test_every_tool_that_reads_a_cluster_has_a_case_in_the_permission_tests():
 
 @pytest.mark.timeout(3600 if IS_THOROUGH else 900)
 @pytest.mark.long
+@pytest.mark.campaign
 def test_commands_print_nothing_false_whatever_permission_is_missing():
     """The campaign runs in a separate process, which replaces the clock and forks for every run."""
     command = [
@@ -86,6 +87,7 @@ def test_each_caller_gets_the_prompts_that_the_manual_lists():
 
 @pytest.mark.timeout(3600 if IS_THOROUGH else 600)
 @pytest.mark.long
+@pytest.mark.campaign
 def test_no_request_silently_loses_a_field_on_an_older_release():
     command = [sys.executable, "-m", "tests.campaigns.degraded_cluster.older_versions"]
     command += [] if IS_THOROUGH else ["--sample"]

@@ -12,6 +12,8 @@ from kcli.printing import print_result
 from tests.campaigns.differential.comparison import Difference, compare, shrink
 from tests.campaigns.differential.decisions.runs import compare_decisions
 from tests.campaigns.differential.programs import generate
+from tests.support.shards import add_shard_option
+from tests.support.thorough import FIRST_SEED
 
 DEFAULT_SEED_COUNTS = {"controller": 300, "groups": 300, "logs": 1000}
 
@@ -23,10 +25,13 @@ def main() -> int:
     parser.add_argument(
         "--seed", type=int, help="play only this seed; with --only, print the steps of controller or groups"
     )
+    parser.add_argument("--first", type=int, default=FIRST_SEED, help="the first seed; the default follows TEST_SEED")
+    add_shard_option(parser)
     options = parser.parse_args()
     all_agree = True
     for part in [options.only] if options.only else DEFAULT_SEED_COUNTS:
-        seeds = range(options.seeds or DEFAULT_SEED_COUNTS[part]) if options.seed is None else [options.seed]
+        all_seeds = range(options.first, options.first + (options.seeds or DEFAULT_SEED_COUNTS[part]))
+        seeds = options.shard.select(all_seeds) if options.seed is None else [options.seed]
         if part == "logs":
             all_agree &= compare_logs(seeds)
         else:
@@ -46,6 +51,7 @@ def compare_logs(seeds: Sequence[int]) -> bool:
     examples = [min(group.values(), key=lambda difference: len(difference.program)) for group in by_kind.values()]
     for group, example in zip(by_kind.values(), shrink(examples), strict=True):
         print_result(f"\nSeeds {', '.join(map(str, group))}:\n{example}")
+        print_result(f"To repeat: make differential ONLY=logs SEED={min(group)}")
     return not by_kind
 
 

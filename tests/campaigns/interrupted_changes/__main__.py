@@ -13,6 +13,7 @@ import textwrap
 from random import Random
 
 from tests.campaigns.interrupted_changes.clock import CLOCK
+from tests.support.shards import add_shard_option
 
 
 def main() -> int:
@@ -23,6 +24,7 @@ def main() -> int:
     parser.add_argument("--sample", type=int, metavar="N", help="only so many runs of each, chosen by the seed")
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
+    add_shard_option(parser)
     arguments = parser.parse_args()
     CLOCK.install()
     for name in [name for name in os.environ if name.startswith("KCLI_")]:
@@ -31,7 +33,7 @@ def main() -> int:
     from tests.campaigns.interrupted_changes.runs import AT_REQUESTS
     from tests.campaigns.interrupted_changes.scenarios import SCENARIOS
 
-    chosen = [scenario for scenario in SCENARIOS if re.search(arguments.only, scenario.line)]
+    chosen = arguments.shard.select(scenario for scenario in SCENARIOS if re.search(arguments.only, scenario.line))
     if arguments.scenarios is not None:
         chosen = Random(arguments.seed).sample(chosen, arguments.scenarios)
     interferences = [kind for kind in AT_REQUESTS if re.search(arguments.interference, kind)]

@@ -17,6 +17,7 @@ def test_every_command_and_action_that_changes_a_cluster_has_a_scenario():
 
 @pytest.mark.timeout(7200 if IS_THOROUGH else 600)
 @pytest.mark.long
+@pytest.mark.campaign
 def test_commands_stay_correct_if_any_one_of_their_requests_is_disturbed():
     """The campaign runs in a separate process, which replaces the clock and forks for every run."""
     sample = [] if IS_THOROUGH else ["--scenarios", "10", "--sample", "10", "--seed", str(TEST_SEED), "--jobs", "1"]

@@ -62,7 +62,7 @@ def run_differences(old: Version, new: Version, arguments: argparse.Namespace) -
 
 def guide_differences(old: Version, new: Version, arguments: argparse.Namespace) -> list[Difference]:
     if old.name not in RUNNING_RELEASES or not can_make_machines():
-        print_result("No guide runs: that needs a release since 0.6, and namespaces of unshare.")
+        print_result("SKIPPED the guides: they need a release since 0.6, and namespaces of unshare.")
         return []
     machines = [[guides.SAMPLE]] if arguments.sample else guides.machines_of(old)
     chosen = [pages for pages in machines if any(re.search(arguments.only, page) for page in pages)]

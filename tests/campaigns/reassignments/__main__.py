@@ -19,6 +19,8 @@ from tests.campaigns.reassignments.every_state.rules import check_healthy_cluste
 from tests.campaigns.reassignments.layouts import SIZES
 from tests.campaigns.reassignments.maintenance import Maintenance
 from tests.campaigns.reassignments.reports.typed_plans import TypedPlans
+from tests.support.shards import add_shard_option
+from tests.support.thorough import FIRST_SEED
 
 
 def size_of(seed):
@@ -32,29 +34,31 @@ def size_of(seed):
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seeds", type=int, default=1000)
-    parser.add_argument("--first", type=int, default=0)
+    parser.add_argument("--first", type=int, default=FIRST_SEED, help="the default follows TEST_SEED")
     parser.add_argument("--seed", type=int)
     parser.add_argument("--size", choices=SIZES, help="default: by the seed")
     parser.add_argument("--only", choices=["plans", "maintenance", "reports", "guard"])
     parser.add_argument("--brokers", type=int, default=4, help="for the states of the guard")
+    add_shard_option(parser)
     options = parser.parse_args()
-    seeds = range(options.first, options.first + options.seeds) if options.seed is None else [options.seed]
+    all_seeds = range(options.first, options.first + options.seeds)
+    seeds = options.shard.select(all_seeds) if options.seed is None else [options.seed]
     campaigns = {
         "plans": lambda seed, home: Campaign(seed, options.size or size_of(seed), home),
         "maintenance": Maintenance,
         "reports": TypedPlans,
     }
     names = [name for name in campaigns if options.only in (None, name)]
-    failures = [play(name, campaigns[name], seeds, explains=options.seed is not None) for name in names]
+    failures = [play(name, campaigns[name], seeds, options) for name in names]
     if options.only == "guard" or (options.only is None and options.seed is None):
-        check_guard(frozenset(range(options.brokers)))
+        check_guard(frozenset(range(options.brokers)), options.shard.select(CONTROLLERS))
     return 1 if any(failures) else 0
 
 
-def check_guard(brokers):
+def check_guard(brokers, controllers):
     """Print a summary, or raise AssertionError with the first case that the guard gets wrong."""
     counts = Counter()
-    for controller in CONTROLLERS:
+    for controller in controllers:
         states = reachable_states(controller, brokers)
         counts["states"] += len(states)
         counts["cases"] += check_states(controller, brokers, states)
@@ -62,7 +66,7 @@ def check_guard(brokers):
     print_result(f"guard, {len(brokers)} brokers: " + ", ".join(f"{count} {kind}" for kind, count in counts.items()))
 
 
-def play(name, make_campaign, seeds, *, explains):
+def play(name, make_campaign, seeds, options):
     """Run a campaign for each seed, print a summary, and return the number of failed seeds."""
     counts = Counter()
     for seed in seeds:
@@ -73,7 +77,10 @@ def play(name, make_campaign, seeds, *, explains):
             except Exception as error:
                 counts["FAILED"] += 1
                 print_result(f"{name}, seed {seed}: {type(error).__name__}: {error}")
-                if explains:
+                if options.seed is None:
+                    arguments = f"--only {name} --seed {seed}" + (f" --size {options.size}" if options.size else "")
+                    print_result(f"To repeat: {sys.executable} -m tests.campaigns.reassignments {arguments}")
+                else:
                     traceback.print_exception(error)
         counts.update(campaign.counts)
     print_result(

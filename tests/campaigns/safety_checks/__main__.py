@@ -22,6 +22,7 @@ import pytest
 from tests.campaigns.safety_checks.planted import BUGS, GuardBug
 from tests.support import ROOT
 from tests.support.project.planting import mutated
+from tests.support.shards import add_shard_option
 
 COPIED = ("kcli", "server", "tests", "tools", "benchmarks", "schemas", "docs")
 
@@ -66,11 +67,12 @@ def say(line: str) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.campaigns.safety_checks", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="NAME", help="only these bugs")
-    names = parser.parse_args().names
+    add_shard_option(parser)
+    arguments = parser.parse_args()
     bugs_by_name = {bug.name: bug for bug in BUGS}
-    if unknown := [name for name in names if name not in bugs_by_name]:
+    if unknown := [name for name in arguments.names if name not in bugs_by_name]:
         parser.error(f"no bug is called {unknown[0]}; they are {', '.join(bugs_by_name)}")
-    bugs = [bugs_by_name[name] for name in names or bugs_by_name]
+    bugs = arguments.shard.select(bugs_by_name[name] for name in arguments.names or bugs_by_name)
     with tempfile.TemporaryDirectory(prefix="kcli-guards-") as directory:
         copy = Path(directory)
         copy_source(copy)

@@ -178,7 +178,7 @@ def test_mutated_messages_are_decoded_or_raise_malformed(key: int) -> None:
                 continue
 
 
-@settings(max_examples=tries(30, thorough=150), deadline=None, derandomize=True, database=None)
+@settings(max_examples=tries(30, thorough=150), deadline=None, database=None)
 @given(data=st.binary(max_size=120), key=st.sampled_from(KEYS))
 def test_random_bytes_are_decoded_or_malformed(data: bytes, key: int) -> None:
     for decode, _ in samples(key)[-2:]:

@@ -29,7 +29,7 @@ PRODUCE_9 = RequestHeader(0, 9, 7, "console-producer")
 VERSIONS: dict[int, Any] = {8: KioHeader1, 9: KioHeader2}
 
 
-@settings(max_examples=30, derandomize=True, database=None)
+@settings(max_examples=30, database=None)
 @given(st.sampled_from(sorted(VERSIONS)), st.integers(-(2**31), 2**31 - 1), st.none() | st.text(max_size=50))
 def test_request_headers_equal_those_of_kio_and_survive_a_round_trip(
     version: int, correlation_id: int, client: str | None

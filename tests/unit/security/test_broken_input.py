@@ -17,7 +17,7 @@ from kcli_security.token_endpoint import TokenEndpoint, parse_token
 from tests.support.apache_kafka.java_key_stores import KEY_JCEKS, KEY_JKS
 from tests.support.thorough import tries
 
-quick = settings(max_examples=tries(20, thorough=100), derandomize=True, database=None, deadline=None)
+quick = settings(max_examples=tries(20, thorough=100), database=None, deadline=None)
 STORES = [base64.b64decode(text) for text in (KEY_JKS, KEY_JCEKS)]
 JSON = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(max_size=5),

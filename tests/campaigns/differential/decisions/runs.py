@@ -61,6 +61,7 @@ def compare_decisions(name: str, seeds: Sequence[int], *, prints_steps: bool) ->
     for failures in failures_by_kind.values():
         number, seed, description = min(failures)
         print_result(f"\n{len(failures)} like step {number} of seed {seed}: {description}")
+        print_result(f"To repeat: make differential ONLY={name} SEED={seed}")
     return not failures_by_kind
 
 

@@ -17,7 +17,7 @@ DURATION_UNITS = {
 }  # fmt: skip
 SIZE_UNITS = {"B": 1, "kB": 10**3, "KB": 10**3, "KiB": 2**10, "MB": 10**6, "MiB": 2**20, "GB": 10**9, "TiB": 2**40}
 NUMBERS, BLANKS = st.integers(0, 10**6), st.sampled_from(["", " "])
-seeded = settings(derandomize=True, database=None, deadline=None)
+seeded = settings(database=None, deadline=None)
 
 
 @seeded

@@ -82,7 +82,7 @@ def test_labeled_line_wraps_with_a_hanging_indent_only_on_a_terminal() -> None:
 CELLS = st.text("ab1 ,.-/注", max_size=60)
 
 
-@settings(derandomize=True, max_examples=tries(50, thorough=150), deadline=None)
+@settings(max_examples=tries(50, thorough=150), deadline=None)
 @given(st.integers(1, 6).flatmap(lambda count: st.lists(st.tuples(*[CELLS] * count), min_size=2, max_size=4)))
 @pytest.mark.parametrize("columns", [30, 80])
 def test_any_table_fits_the_terminal_without_losing_characters(columns: int, rows: list[tuple[str, ...]]) -> None:

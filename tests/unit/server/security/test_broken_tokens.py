@@ -17,7 +17,7 @@ from kcli_server.security.token_validators import SignedTokenValidator, Unsecure
 from tests.support.apache_kafka.token_table import ALGORITHMS, key_set
 from tests.support.thorough import tries
 
-quick = settings(max_examples=tries(20, thorough=60), derandomize=True, database=None, deadline=None)
+quick = settings(max_examples=tries(20, thorough=60), database=None, deadline=None)
 VALUES = st.sampled_from(
     [None, True, 7, -1, 1e300, 10**400, "", "x", "AQAB", "sig", [], ["verify"], [None], {}, "A" * 700]
 )

@@ -26,9 +26,7 @@ def stored(cluster, topic, partition):
 
 
 @pytest.mark.parametrize("codec", CODECS)
-@settings(
-    max_examples=2, derandomize=True, deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck)
-)
+@settings(max_examples=2, deadline=None, phases=[Phase.generate], suppress_health_check=list(HealthCheck))
 @given(partitions=PARTITIONS)
 def test_records_are_copied_exactly(kcli, codec, partitions):
     source, copy = (f"{name}-{len(kcli.cluster.ids)}" for name in ("source", "copy"))  # new ones for each example

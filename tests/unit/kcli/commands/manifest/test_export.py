@@ -87,9 +87,7 @@ def clusters(draw):
     return world
 
 
-@settings(
-    max_examples=tries(20, thorough=60), derandomize=True, deadline=None, suppress_health_check=[HealthCheck.too_slow]
-)
+@settings(max_examples=tries(20, thorough=60), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters())
 def test_an_export_applied_again_changes_nothing(world):
     state = read_state(world, (), EVERYTHING)

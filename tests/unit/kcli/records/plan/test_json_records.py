@@ -32,7 +32,7 @@ def parse(line: str) -> ParsedRecord | None:
 
 
 @given(RECORDS, st.integers(0, 1000))
-@settings(max_examples=tries(40, thorough=200), derandomize=True, database=None, deadline=None)
+@settings(max_examples=tries(40, thorough=200), database=None, deadline=None)
 def test_printed_records_are_read_back_exactly(record: Record, partition: int) -> None:
     line = Json().records("orders", partition, append_time=False, records=[record])
     assert JsonRecordParser().parse(line, 1) == ParsedRecord(
