@@ -237,6 +237,10 @@ def not_elected(reasons: Mapping[TopicPartition, str]) -> list[str]:
     return [f"The leaders of {partitions} were not changed: {reason}" for reason, partitions in _by_reason(reasons)]
 
 
+def rejected_election(rejection: BrokerError) -> str:
+    return f"The leader was not changed: {rejection.message}"
+
+
 def failures(reasons: Mapping[TopicPartition, Explanation]) -> tuple[str, ...]:
     return tuple(f"{partitions}: {reason}" for reason, partitions in _by_reason(reasons))
 

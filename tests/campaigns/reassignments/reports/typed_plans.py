@@ -169,10 +169,10 @@ class TypedPlans:
         if step.action in ("apply", "rollback") and targets_in((newest := machine.entries[-1])["plan"]) == step.targets:
             step.own_entries = {newest["id"], newest["undoes"]}
         statements.check_result(step)
+        statements.check_history(step, previous_entries, machine.entries)
         dry_runs.check_moves(step)
         faults = {
             *statements.check_status(self._run(machine, "status", "--json").data, machine.entries, step.after),
-            *statements.check_history(step, previous_entries, machine.entries),
             *dry_runs.check_configs(step),
         }
         self.counts.update(f"known: {fault.value}" for fault in faults)
