@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+import signal
 from random import Random
 from typing import NamedTuple
 
@@ -10,11 +11,15 @@ import pytest
 from kcli.client.connection import Connection
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.topic_subscription import TopicSelection
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
+from kcli.client.pipeline.stop_signals import Stopped
 from kcli.cluster.faults import Fault
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.commands.console_consumer.group_reader import MemberReader
 from kcli.records.plan.record_filter import record_filter
+from kcli_protocol.api_keys import ApiKey
+from kcli_protocol.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 from kcli_server.local_control.interceptor import Interceptor
 from tests.sim.actors import Place
 from tests.sim.kcli_network import SimNetwork
@@ -30,6 +35,7 @@ WAITING = (
     "Kafka aborts a transaction soon after its timeout. "
     "From Kafka 3.0, look for the state Ongoing in: kcli transactions list"
 )
+EVERY_RECORD = record_filter(texts=["x"])
 manners = pytest.mark.parametrize("manner", MANNERS[1:], ids=["range", "cooperative", "consumer"])
 
 
@@ -38,13 +44,27 @@ class Run(NamedTuple):
     lines: list[bytes]
     notices: list[str]
 
+    @property
+    def summary(self):
+        """The summary of a search, without its timestamps."""
+        (summary,) = (notice for notice in self.notices if notice.startswith("Searched "))
+        return re.sub(r", with timestamps from \S+ to \S+Z", "", summary)
+
+
+class UnreadPipe(Pipe):
+    def _drain(self):
+        pass
+
 
 class Cluster:
     """A broker with the topics t and u, which have one partition and ten records each."""
 
-    async def start(self, join_delay_ms=0):
-        properties = PROPERTIES | {"group.initial.rebalance.delay.ms": str(join_delay_ms)}
-        self.nodes = SimNodes(Random(1), combined=1, properties=properties)
+    async def start(self, join_delay_ms=0, more_brokers=0):
+        properties = PROPERTIES | {
+            "group.initial.rebalance.delay.ms": str(join_delay_ms),
+            "offsets.topic.replication.factor": str(1 + more_brokers),
+        }
+        self.nodes = SimNodes(Random(1), combined=1, brokers=more_brokers, properties=properties)
         self.topics = Topics(self.nodes, no_trace)
         await self.nodes.up()
         for name in "tu":
@@ -56,7 +76,10 @@ class Cluster:
     def log(self, topic, partition=0):
         return self.topics.logs[topic, partition]
 
-    async def consume(self, configs, *topics, include=None, timeout_ms=8_000, max_records=NO_LIMIT, **changes):
+    async def consume(
+        self, configs, *topics, include=None, timeout_ms=8_000, max_records=NO_LIMIT, ending=None, **changes
+    ):
+        """`ending` is called with the output whenever the consumer checks for signals."""
         configs = {"auto.offset.reset": "earliest", "metadata.max.age.ms": "1000"} | configs
         group = GroupConfig.of(configs, "g")
         task = read_task(timeout_ms, max_records, group)._replace(
@@ -65,14 +88,19 @@ class Cluster:
             **changes,
         )
         turns, notices, rng = Turns(), [], self.nodes.rng
-        pipe = Pipe(turns, rng, quick=True)
+        pipe = (Pipe if ending is None else UnreadPipe)(turns, rng, quick=True)
         connection = Connection((("node0", PORT),), configs)
         network = SimNetwork(turns, self.nodes.network.host("reader"), connection, rng, notice=notices.append)
 
         def work():
             with network:
                 network.start()
-                return MemberReader(task, network, group, pipe, lambda: None, rng.randbytes).run()
+                try:
+                    return MemberReader(
+                        task, network, group, pipe, lambda: ending and ending(pipe), rng.randbytes
+                    ).run()
+                except Stopped:
+                    return 128 + signal.SIGTERM
 
         return Run(await turns.run(work), bytes(pipe.taken).splitlines(), notices)
 
@@ -175,3 +203,90 @@ async def test_a_search_that_ends_early_lists_its_unread_partitions(tmp_path):
         assert (await summary()).endswith("The search ended early. Not searched to the end: u-0.")
     assert (await summary()).endswith("0 records match.")
     interceptor.close()
+
+
+def close_when_full(pipe):
+    pipe.is_closed = not pipe.is_writable(0) or pipe.is_closed
+
+
+def signal_when_full(pipe):
+    if not pipe.is_writable(0):
+        raise Stopped(signal.SIGTERM)
+
+
+@pytest.mark.parametrize("ending", [close_when_full, signal_when_full])
+async def test_a_search_counts_the_matches_that_its_output_never_took_and_commits_none_of_them(ending):
+    cluster = await Cluster().start()
+    await cluster.topics.append(TopicPartition("t", 0), 400)
+    run = await cluster.consume(CLASSIC, "t", filter=EVERY_RECORD, ending=ending)
+    assert run.summary == "Searched 410 records of 1 partition: 410 records match."
+    assert 0 < len(run.lines) < 410
+    assert run.lines + (await cluster.consume(CLASSIC, "t", until_end=True)).lines == cluster.log("t")
+
+
+async def test_a_search_counts_its_partitions_without_records():
+    cluster = await Cluster().start()
+    await cluster.topics.create("empty", 2)
+    run = await cluster.consume(CLASSIC, "t", "empty", until_end=True, filter=EVERY_RECORD)
+    assert run.summary == "Searched 10 records of 3 partitions: 10 records match."
+
+
+@pytest.mark.parametrize("until_end", [False, True])
+async def test_a_search_names_its_offline_partitions(until_end):
+    cluster = await Cluster().start(more_brokers=1)
+    await cluster.consume(CLASSIC, "none", timeout_ms=100)  # creates __consumer_offsets on both brokers
+    await cluster.topics.create("two", 2)
+    partitions = cluster.nodes[0].broker.image.topics["two"].partitions
+    (offline,) = (index for index, partition in partitions.items() if partition.leader == 1)
+    await cluster.nodes.stop(1)
+    run = await cluster.consume(CLASSIC, "two", timeout_ms=3_000, until_end=until_end, filter=EVERY_RECORD)
+    assert (
+        run.summary
+        == f"Searched 0 records of 2 partitions: 0 records match. Skipped offline partitions: two-{offline}."
+    )
+
+
+async def test_a_partition_that_goes_offline_after_it_was_searched_is_not_called_skipped(tmp_path):
+    cluster = await Cluster().start(more_brokers=1)
+    await cluster.topics.create("two", 2)
+    for index in range(2):
+        await cluster.topics.append(TopicPartition("two", index), 1)
+    interceptor = Interceptor(str(tmp_path), cluster.nodes[0].broker, None)
+    cluster.nodes[0].intercept_clients(interceptor.intercept)
+    with Fault(LocalCluster(str(tmp_path)), ["Fetch"], topic="two", error="NOT_LEADER_OR_FOLLOWER"):
+        interceptor.reload()
+        search = asyncio.ensure_future(
+            cluster.consume(CLASSIC, "two", timeout_ms=60_000, until_end=True, filter=EVERY_RECORD)
+        )
+        await after(3, cluster.nodes.stop(1))
+        await asyncio.sleep(3)
+    interceptor.reload()
+    assert (await search).summary == "Searched 2 records of 2 partitions: 2 records match."
+    interceptor.close()
+
+
+@pytest.mark.parametrize(
+    ("reset", "summary"),
+    [
+        (
+            "earliest",
+            "Searched 4 records of 1 partition: 4 records match. "
+            "Skipped because records were deleted: 5 offsets of t-0.",
+        ),
+        (
+            "latest",
+            "Searched 0 records of 1 partition: 0 records match. Not searched: 9 offsets of t-0. "
+            "To search the records that remain, use --from-beginning without a group.",
+        ),
+    ],
+)
+async def test_a_search_names_the_offsets_that_it_skips_because_the_groups_offset_was_deleted(reset, summary):
+    cluster = await Cluster().start()
+    await cluster.consume(CLASSIC, "t", max_records=1)
+    client = cluster.nodes.client(0)
+    client.use_newest(ApiKey.DELETE_RECORDS)
+    await client.call(
+        ApiKey.DELETE_RECORDS, DeleteRecordsRequest([DeleteRecordsTopic("t", [DeleteRecordsPartition(0, 6)])], 5000)
+    )
+    run = await cluster.consume({"auto.offset.reset": reset}, "t", until_end=True, filter=EVERY_RECORD)
+    assert run.summary == summary
