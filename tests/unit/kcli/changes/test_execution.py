@@ -328,6 +328,16 @@ def test_history_on_a_terminal_shows_the_last_ten_changes_of_its_cluster(session
     assert run(["history", "--all"], session.world, session.home, columns=120)[0].count("configs") == 12
 
 
+def test_history_on_a_terminal_says_if_it_could_not_identify_the_cluster(session):
+    session.kcli("configs alter t --add-config retention.ms=1d")
+    assert run(["history"], session.world, session.home, columns=120)[1] == ""
+    session.world.rejections["describe_cluster"] = TIMEOUT.code
+    assert session.kcli("history")[1:] == ("", 0), "a pipe gets the changes of all clusters in any case"
+    out, err, code = run(["history", "--last", "1"], session.world, session.home, columns=120)
+    assert (out.count("configs"), code) == (1, 0)
+    assert err == "The current cluster could not be identified, so these changes may be those of other clusters.\n"
+
+
 def test_a_manifest_does_not_record_a_config_that_brokers_hide(session):
     (session.home / "kafka.yaml").write_text("brokers: {1: {listener.name.web.token: Sesame}}")
     # The first call only validates.

@@ -257,6 +257,21 @@ def test_unread_records_past_their_retention_are_reported() -> None:
     )
 
 
+@pytest.mark.parametrize(
+    ("last_in_sync", "cause", "advice"),
+    [
+        ((2,), "No response from broker 2.", "Check that it is running, and can reach the controllers"),
+        ((1, 2), "The logs are missing on broker 1, which is alive.", "Repair the disk"),
+    ],
+)
+def test_the_disk_of_a_silent_broker_is_not_blamed(last_in_sync: tuple[int, ...], cause: str, advice: str) -> None:
+    slow = {2: ConnectionProblem(TOO_SLOW, "did not answer within 3 s")}
+    topic = TopicDescription(Topic("t", "", (Partition(0, None, last_in_sync, last_in_sync),)), (), 1, {})
+    message, given_advice = findings("offline", cluster=TWO, contact_problems=slow, topics=(topic,))
+    assert message == f"critical: No leader: 't-0'. {cause}"
+    assert given_advice.startswith(advice)
+
+
 def test_partitions_of_a_slow_broker_are_not_offline() -> None:
     slow = {2: ConnectionProblem(TOO_SLOW, "did not answer within 3 s")}
     topic = TopicDescription(Topic("t", "", (Partition(0, 2, (2, 1), (2, 1)),)), (), 1, {})
