@@ -2,6 +2,7 @@
 
 UNITS = ("bytes", "kB", "MB", "GB", "TB", "PB")
 DURATION_UNITS = ((86_400, "d"), (3_600, "h"), (60, "m"), (1, "s"))
+UNLIMITED_MS = 2**63 - 1  # Kafka's value for a time config without a limit
 
 
 def format_size(count: int) -> str:
@@ -26,6 +27,14 @@ def format_duration(seconds: float, max_units: int = 2) -> str:
             parts.append(f"{count}{unit}")
     shown = parts[:max_units]
     return " ".join(part for part in shown if part[0] != "0") if _is_on_terminal() else " ".join(shown)
+
+
+def format_config_duration(duration_ms: int) -> str:
+    """Format a time config like `format_duration`, but never as 0.0 s or as millions of years."""
+    if duration_ms == UNLIMITED_MS:
+        return "unlimited"
+    text = format_duration(duration_ms / 1000)
+    return f"{duration_ms} ms" if text == "0.0 s" else text
 
 
 def count_of(number: int, noun: str) -> str:

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 from kcli.changes.effects.plan import Effect, Losses, total
 from kcli.errors import few_of
-from kcli.text.units import count_of, format_duration
+from kcli.text.units import UNLIMITED_MS, count_of, format_config_duration
 
 MAX_NAMED = 10  # topics in one line
 # Counts are differences of offsets.
@@ -18,10 +18,7 @@ MOVED_KEYS = (
 
 def retention_lines(losses: Losses) -> list[str]:
     topics = losses.topics.values()
-    lines = [
-        f"Brokers will delete records older than {format_duration(age_ms / 1000)}: {number(expired)} now."
-        for age_ms, expired in losses.expired_by_age.items()
-    ]
+    lines = [_expiry_line(age_ms, expired) for age_ms, expired in losses.expired_by_age.items()]
     lines += [
         f"Brokers will delete the oldest records of partitions larger than {size} bytes." for size in losses.size_limits
     ]
@@ -36,6 +33,12 @@ def retention_lines(losses: Losses) -> list[str]:
             f"{_present_records(at_risk)}."
         )
     return [*lines, UNSEEN_TOPICS] if losses.has_unseen_topics else lines
+
+
+def _expiry_line(age_ms: int, expired: int | None) -> str:
+    if age_ms == UNLIMITED_MS:
+        return "The retention time will be unlimited."
+    return f"Brokers will delete records older than {format_config_duration(age_ms)}: {number(expired)} now."
 
 
 def number(records: int | None) -> str:

@@ -8,7 +8,7 @@ from kcli.commands.configs.entities import ConfigDifference, ConfigEntities, Con
 from kcli.text import java
 from kcli.text.quantities import config_with_unit
 from kcli.text.tables import is_on_terminal, table_text
-from kcli.text.units import format_duration
+from kcli.text.units import format_config_duration
 
 KINDS = {USER: "user-principal", CLIENT: "client-id", IP: "ip"}
 
@@ -110,7 +110,7 @@ def _not_set(edit: ConfigsEdit, name: str) -> str:
     if default is None:
         return _shown(name, None)
     is_time = name.endswith(".ms") and str(default).isdecimal()
-    value = format_duration(int(default) / 1000) if is_time else _shown(name, default)
+    value = format_config_duration(int(default)) if is_time else _shown(name, default)
     # Brokers do not report the default of a config that is set: an undo has it from the journal.
     return f"not set ({value})" if edit.former.get(name) is None else f"not set (the default was {value})"
 

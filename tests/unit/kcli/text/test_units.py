@@ -1,6 +1,6 @@
 import pytest
 
-from kcli.text.units import format_duration, format_size
+from kcli.text.units import format_config_duration, format_duration, format_size
 
 
 @pytest.mark.parametrize(
@@ -23,3 +23,19 @@ def test_durations_have_their_two_largest_units(seconds: float, text: str) -> No
 
 def test_duration_can_be_formatted_with_only_its_largest_unit() -> None:
     assert format_duration(3_700, 1) == "1h"
+
+
+@pytest.mark.parametrize(
+    ("duration_ms", "text"),
+    [
+        (0, "0 s"),
+        (1, "1 ms"),
+        (49, "49 ms"),
+        (50, "0.1 s"),
+        (500, "0.5 s"),
+        (90_000, "1m 30s"),
+        (2**63 - 1, "unlimited"),
+    ],
+)
+def test_a_time_config_is_never_rounded_to_zero_and_may_be_unlimited(duration_ms: int, text: str) -> None:
+    assert format_config_duration(duration_ms) == text
