@@ -7,7 +7,7 @@ import yaml
 
 from kcli.errors import ConfigurationError
 from kcli.manifests import kinds, render
-from kcli.manifests.model import Resource
+from kcli.manifests.model import CUT_VALUE, Resource, Severity
 from kcli.manifests.notation import acl_sentences
 from tests.support.sample_data.manifest_texts import SCHEMA, read
 from tests.unit.kcli.commands.manifest.conftest import SCHEMAS
@@ -120,6 +120,7 @@ def test_manifest_error_messages_never_contain_a_password(user):
     ("text", "message"),
     [
         ("topics:\n  a: {}\n  a: {}", "line 3: duplicate key a"),
+        ("topics:\n  a: {retention.ms: 1,000,000}", "line 2: duplicate key 000: inside braces, a comma ends the value"),
         ("users: {a: {scram-sha-512: @/run/a}}", "line 1: invalid YAML"),
         ("manages:\n  topics:\n    - !old", "line 3: a value that begins with ! needs quotes"),
         ("a: " + "[" * 60, "nested too deeply"),
@@ -133,7 +134,7 @@ def test_manifest_error_messages_never_contain_a_password(user):
         ("topics:\n  a: {replicas:\u00a03}", "line 2: a no-break space"),
         ("topics:\n\u00a0\u00a0a: {}", "line 2: a no-break space"),
     ],
-    ids=range(13),
+    ids=range(14),
 )
 def test_invalid_yaml_file_is_rejected(text, message):
     with pytest.raises(ConfigurationError, match=message):
@@ -161,6 +162,53 @@ def test_lists_of_manifest_files_in_one_directory_are_merged(place):
     place.write("manages: {topics: [b]}\ntopics: {b: }\nacls: {ann: [read b]}", "teams/b.yml")
     place.write("not a manifest", "teams/README.md")
     assert place.manifest("check", "teams") == ("Valid: 2 topics, 2 ACLs.\n", "", 0)
+
+
+@pytest.mark.parametrize(
+    ("text", "place"),
+    [
+        ("topics:\n  a: {cleanup.policy: compact,delete}", "line 2: topics.a.cleanup.policy"),
+        ("topics:\n  a: {cleanup.policy: 'delete', compact , replicas: 1}", "line 2: topics.a.cleanup.policy"),
+        ("# Zürich, 東京, 🙂\r\ntopics: {a: {retention.ms: 604,800,000}}", "line 2: topics.a.retention.ms"),
+        (
+            "topics: {a: {min.cleanable.dirty.ratio: 0,5}}\nbrokers: {5: {}}",
+            "line 1: topics.a.min.cleanable.dirty.ratio",
+        ),
+        ("x-week: &week {retention.ms: 604,800,000}\ntopics: {a: {<<: *week}}", "line 1: topics.a.retention.ms"),
+        ("defaults: {retention.bytes: 1,5GB}", "line 1: defaults.retention.bytes"),
+        ("require: {cleanup.policy: compact,delete}", "line 1: require.cleanup.policy"),
+        ("brokers: {1: {metric.reporters: com.a.B,com.c.D}}", "line 1: brokers.1.metric.reporters"),
+        ("brokers: {1: {listeners: A://a:1,B://b:2}}", "line 1: brokers.1.listeners"),
+        ("quotas: {ann: {producer: 1,048,576}}", "line 1: quotas.ann.producer"),
+        ("acls: {ann: read a, write b}", "line 1: acls.ann"),
+        ("acls: {ann: read a, group b:c}", "line 1: acls.ann"),
+    ],
+)
+def test_a_value_that_a_comma_in_braces_would_cut_is_an_error(text, place):
+    errors = [problem for problem in read(text).problems if problem.severity == Severity.ERROR]
+    assert f"1.yaml, {place}: {CUT_VALUE}" in render.problems(errors)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "topics: {a, b}",
+        "topics: {a: {partitions: 1}, b}",
+        "acls: {ann: [read a], bob}",
+        "acls: {ann: read a, bob: }",
+        "defaults: {retention.ms: 1d}\ntopics: {a: {partitions: 1, retention.ms}}",
+        "defaults: {preallocate: true, replicas: 3}\ntopics: {a: {partitions: 1, preallocate, replicas}}",
+        "defaults: {tiering: on}\ntopics: {a: {partitions: 1, tiering: null}, b: {partitions: 1, tiering}}",
+        "topics: {a: {tiering: on}}\n---\ntopics: {a: {partitions: 1, tiering}}",
+        "# Zürich, 東京, 🙂\r\ntopics: {a: {partitions: 1, tiering: , placement : ~}}",
+        "quotas: {ann: {producer: 1MB, consumer}}",
+        "features: {group.version: 1, share.version}",
+        "x-notes: {owners: ann,bob}\ntopics: {a: {}}",
+        "topics:\n  a:\n    cleanup.policy: compact,delete\n  b: {cleanup.policy: 'compact,delete'}",
+    ],
+)
+def test_a_name_without_a_value_is_valid_where_it_cuts_none(text):
+    assert [problem for problem in read(text).problems if problem.severity > Severity.WARNING] == []
 
 
 def test_yaml_anchors_share_configs_between_topics():

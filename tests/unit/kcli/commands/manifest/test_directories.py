@@ -1,0 +1,196 @@
+"""The files of a directory mean together what they mean alone, or they are rejected with the places that conflict."""
+
+import json
+import random
+import re
+
+import pytest
+import yaml
+
+from kcli.client.model import Partition
+from kcli.manifests import files, render
+from tests.support.thorough import seeds
+
+TEAMS = ("billing", "shop", "stock")
+TWO_TEAMS = """topic billing.due 1:1:1
+    topic billing.paid 1:1:1
+    topic shop.carts 1:1:1 1:1:1
+    topic shop.clicks 1:1:1 1:1:1"""
+PLACES = re.compile(r"(\S+), line (\d+): the default (\w+): \d+ would also apply to (.+) of (\S+), line (\d+)\.")
+
+
+def export(place, team, *options):
+    return place.manifest("export", "--topic", f"{team}.*", *options)[0]
+
+
+def strimzi_import(place, topics):
+    """Return the import of KafkaTopic resources with these names and specs."""
+    resources = ({"kind": "KafkaTopic", "metadata": {"name": name}, "spec": spec} for name, spec in topics.items())
+    place.write("\n---\n".join(map(json.dumps, resources)), "strimzi.yaml")
+    return place.manifest("import", "strimzi", "strimzi.yaml")[0]
+
+
+def write_directory(place, **texts):
+    for name, text in texts.items():
+        place.write(text, f"kafka/{name}.yaml")
+
+
+def partition_counts(place):
+    return {topic.name: len(topic.partitions) for topic in place.world.describe_topics(None)}
+
+
+def generate_team(place, rng, team, *, is_imported):
+    """Add the topics of a team to the cluster, and return their export or import."""
+    usual_count = rng.randint(1, 3)
+    usual_factor = rng.randint(1, 2)
+    specs = {}
+    for name in (f"{team}.{number}" for number in range(rng.randint(1, 4))):
+        factors = [rng.choice([usual_factor] * 4 + [3])] * rng.choice([usual_count] * 3 + [4])
+        factors[0] = rng.choice([factors[0]] * 7 + [3])
+        place.world.add(name, [Partition(index, 1, (1, 2, 3)[:factor], (1,)) for index, factor in enumerate(factors)])
+        configs = rng.sample([("cleanup.policy", "compact,delete"), ("retention.ms", "604800000")], rng.randint(0, 2))
+        place.world.configs[name] = dict(configs)
+        specs[name] = {"partitions": len(factors), "config": dict(configs)}
+        specs[name] |= {"replicas": factors[0]} if len(set(factors)) == 1 else {}
+    if is_imported:
+        return strimzi_import(place, specs)
+    return export(place, team, "--output", rng.choice(["text", "text", "json", "yaml"]))
+
+
+def respell(rng, text):
+    """Return the same manifest as another person or editor would write it."""
+    comments = "".join(re.findall(r"(?m)^#.*\n", text))
+    if rng.random() < 0.5:
+        text = comments + yaml.safe_dump(yaml.safe_load(text), default_flow_style=rng.random() < 0.5, sort_keys=False)
+    for old, new in (("replicas:", "replication.factor:"), ("partitions:", "num.partitions:"), ("\n", "\r\n")):
+        text = text.replace(old, new) if rng.random() < 0.3 else text
+    return text
+
+
+def line_of(place, file, number):
+    return (place.home / file).read_text().splitlines()[int(number) - 1]
+
+
+@pytest.mark.parametrize("seed", seeds(20, thorough=400))
+def test_a_cluster_that_is_split_into_files_plans_no_change_or_is_rejected_with_both_places(place, seed):
+    rng = random.Random(seed)
+    for team, position in zip(TEAMS[: rng.randint(2, 3)], rng.sample(range(3), 3), strict=False):
+        text = generate_team(place, rng, team, is_imported=rng.random() < 0.4)
+        place.write(respell(rng, text), f"kafka/{position}-{team}.yaml")
+        place.script(f"acl TOPIC {team}.0 User:audit READ")
+        rule = rng.choice(["read {}.0", "[read {}.0]", "\n    - Read Topic {}.0"]).format(team)
+        place.write(f"acls:\n  {rng.choice(['audit', 'User:audit'])}: {rule}\n", f"kafka/{position}-acls.yaml")
+    place.write(f"manages: {{topics: [{'.*, '.join(TEAMS)}.*], users: [audit]}}\n", "kafka/scope.yaml")
+
+    plan = place.data("apply", "kafka", "--prune", "--dry-run")
+
+    rejected_topics = set()
+    for rejection in filter(None, map(PLACES.match, plan["refusals"])):
+        default_file, default_line, field, topics, own_file, own_line = rejection.groups()
+        stem = field.removesuffix("s")  # as in replicas and replication.factor
+        assert default_file != own_file
+        assert stem in line_of(place, default_file, default_line)
+        assert re.search(rf"{stem}|{topics.split(', ')[0]}", line_of(place, own_file, own_line))
+        assert all(f"-{topic.partition('.')[0]}.yaml" in own_file for topic in topics.split(", "))
+        rejected_topics.update(topics.split(", "))
+    assert {change["name"] for change in plan["changes"]} == rejected_topics
+
+
+def test_two_exports_do_not_change_each_others_topics_and_can_be_fixed_as_the_guide_says(place):
+    place.script(TWO_TEAMS)
+    before = partition_counts(place)
+    write_directory(place, billing=export(place, "billing"), shop=export(place, "shop"))
+    _, error, code = place.manifest("apply", "kafka", "--yes")
+    assert (code, partition_counts(place)) == (1, before)
+    assert (
+        "kafka/shop.yaml, line 3: the default partitions: 2 would also apply to billing.due, billing.paid of "
+        "kafka/billing.yaml, line 3. Apply each file separately, or specify the partitions of these topics."
+    ) in error
+
+    write_directory(place, billing=export(place, "billing").replace("partitions: 1", "partitions: 2"))
+    place.manifest("export", "--update", "kafka/billing.yaml")
+    assert place.data("diff", "kafka")["equal"]
+
+
+def test_only_a_new_topic_takes_a_count_that_its_import_lacks_from_another_import(place):
+    shop = strimzi_import(place, {"shop.carts": {"partitions": 2}, "shop.clicks": {"partitions": 2}})
+    write_directory(place, billing=strimzi_import(place, {"billing.due": {"replicas": 1}}), shop=shop)
+    assert place.data("apply", "kafka", "--dry-run")["refusals"] == []
+    place.script(TWO_TEAMS)
+    (rejection,) = place.data("apply", "kafka", "--dry-run")["refusals"]
+    assert "would also apply to billing.due of kafka/billing.yaml, line 3." in rejection
+
+
+def test_uneven_replicas_do_not_take_the_default_of_another_export(place):
+    place.script(f"{TWO_TEAMS}\ntopic stock.levels 1:1:1 1:12:12")
+    write_directory(place, shop=export(place, "shop"), stock=export(place, "stock"))
+    (rejection,) = place.data("apply", "kafka", "--dry-run")["refusals"]
+    assert "the default replicas: 1 would also apply to stock.levels of kafka/stock.yaml" in rejection
+
+
+def test_an_export_without_its_defaults_shares_those_of_another(place):
+    place.script(TWO_TEAMS)
+    billing = export(place, "billing")
+    write_directory(place, billing=re.sub("defaults.*\n", "", billing), shop=export(place, "shop"))
+    assert place.manifest("apply", "kafka", "--yes")[2] == 0
+    assert set(partition_counts(place).values()) == {2}
+    # A directory that has been applied stays valid, since its plan acts on no default.
+    write_directory(place, billing=billing)
+    assert place.manifest("apply", "kafka", "--yes")[2] == 0
+
+
+@pytest.mark.parametrize(
+    "overlay",
+    [
+        "defaults: {partitions: 5}",
+        "defaults: {partitions: 5}\ntopics: {shop.new: {}}",
+        "defaults: {partitions: 5}\ntopics: {shop.new: {}}\nmanages: {topics: [shop.*]}",
+        "# Converted from our wiki.\ndefaults: {partitions: 5}\ntopics: {shop.new: {}}",
+    ],
+)
+@pytest.mark.parametrize("paths", [["kafka"], ["kafka/base.yaml", "kafka/prod.yaml"]])
+def test_the_defaults_of_an_overlay_apply_to_an_export(place, overlay, paths):
+    place.script(TWO_TEAMS)
+    write_directory(place, base=export(place, "shop"), prod=overlay)
+    assert place.manifest("apply", *paths, "--yes")[2] == 0
+    assert partition_counts(place)["shop.carts"] == 5
+
+
+def read_directory(place, **texts):
+    """Return the manifest of a directory with these files, and its problems without the directory's path."""
+    write_directory(place, **texts)
+    manifest = files.read([str(place.home / "kafka")])
+    return manifest, [re.sub(r"\S*kafka.", "", line) for line in render.problems(manifest.problems)]
+
+
+@pytest.mark.parametrize("first", ["read a", "[read a]"])
+@pytest.mark.parametrize("second", ["read b", "[read b]"])
+def test_a_single_acl_rule_adds_to_those_of_other_files(place, first, second):
+    manifest, problems = read_directory(place, a=f"acls: {{ann: {first}}}", b=f"acls: {{ann: {second}}}")
+    assert ([*manifest.resources["acls", "User:ann"]], problems) == (["read a", "read b"], [])
+
+
+def test_a_single_pattern_still_narrows_manages_and_null_still_withdraws_acls_with_warnings(place):
+    base = "acls: {debug: [all *]}\nmanages: {topics: ['*'], users: [debug]}"
+    manifest, problems = read_directory(place, base=base, prod="acls: {debug: null}\nmanages: {topics: shop.*}")
+    assert (manifest.resources["acls", "User:debug"], manifest.scope["topics"]) == ({}, ("shop.*",))
+    assert problems == [
+        "prod.yaml, line 1: warning: acls.debug: this empty value removes the list in base.yaml, line 1",
+        "prod.yaml, line 2: warning: manages.topics: this replaces the patterns in base.yaml, line 2. "
+        "To add them up, write both in brackets.",
+    ]
+
+
+def test_a_directory_whose_files_specify_different_clusters_is_rejected(place):
+    write_directory(place, dev="cluster: one\ntopics: {a: {}}", prod="topics: {b: {}}\ncluster: two")
+    _, error, code = place.manifest("apply", "kafka", "--yes")
+    assert code == 1
+    assert error.startswith("kafka/prod.yaml, line 2: cluster: kafka/dev.yaml, line 1 specifies another cluster.")
+
+
+def test_a_later_argument_overrides_the_cluster_and_a_directory_may_repeat_it(place, monkeypatch):
+    monkeypatch.setenv("CLUSTER", "two")
+    place.write("cluster: one", "base.yaml")
+    write_directory(place, a="cluster: two", b="cluster: '${CLUSTER}'")
+    manifest = files.read([str(place.home / "base.yaml"), str(place.home / "kafka")])
+    assert (manifest.cluster_id, manifest.problems) == ("two", ())
