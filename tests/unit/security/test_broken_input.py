@@ -123,6 +123,7 @@ def test_parsing_jaas_takes_linear_time(piece: str) -> None:
     text = piece * 150_000
     tracemalloc.start()
     jaas.options(text)
+    jaas.is_well_formed(f"x required {text}")
     jaas.entry(text, "PLAIN", "KafkaClient")
     peak = tracemalloc.get_traced_memory()[1]
     tracemalloc.stop()

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from kcli.client.connection import sasl
+from kcli.client.connection import librdkafka, sasl
 from kcli.errors import ConfigurationError
 from kcli_security import jaas
 from kcli_security.security_error import SecurityError
@@ -121,6 +121,59 @@ def test_credentials_in_a_comment_do_not_reach_the_broker(template: str, warns: 
 def test_a_comment_in_a_file_ends_with_its_line(start: str, template: str) -> None:
     text = f"KafkaClient {{\n x.IAMLoginModule required path= /a{template.replace('START', start)}\n}};"
     assert jaas.options(jaas.entry(text, "AWS_MSK_IAM", "KafkaClient")) == {"path": "/a"}
+
+
+@pytest.mark.parametrize(
+    ("written", "expected"),
+    [
+        ('password= /** rotated */ "x";', {"password": "x"}),
+        ('password /* a */ /* b*c */ = // "old"\n / older\r x;', {"password": "x"}),
+        ("password=/* new */x// a note\n;", {"password": "x"}),
+        ("""password=x/** a note */ 'user_ann@example.com'="a";""", {"password": "x", "user_ann@example.com": "a"}),
+        ('username="ann\n password="x";', {"username": "ann", "password": "x"}),
+        ('user_€=pä€ oauth.client.id="";/* a note', {"user_€": "pä€", "oauth.client.id": ""}),
+        (";", {}),
+    ],
+)
+def test_an_entry_that_java_accepts_has_the_same_options(written: str, expected: dict[str, str]) -> None:
+    """The expected options are those of JaasContext.loadClientContext in Kafka 4.4."""
+    entry = f"x.PlainLoginModule Required {written}"
+    assert (jaas.options(entry), jaas.is_well_formed(entry)) == (expected, True)
+
+
+@pytest.mark.parametrize(
+    ("written", "password"),
+    [
+        ('required username=ann password="ab"cd";', "ab"),
+        ("required username=ann password=ab;cd;", "ab"),
+        ('required username=ann password="x"', "x"),
+        ('required username=ann password="x";"', "x"),
+        ('required username="ann", password="x";', "x"),
+        ('required username="ann"\u00a0password="x";', "x"),
+        ("required username=ann password=1234;", "1234"),
+        ('username=ann password="x";', "x"),
+    ],
+)
+def test_a_malformed_entry_is_used_quietly_and_has_advice_for_a_rejection(
+    written, password, monkeypatch, capsys
+) -> None:
+    start_command(monkeypatch)
+    configs = {"sasl.mechanism": "PLAIN", "sasl.jaas.config": f"x.PlainLoginModule {written}"}
+    exchange = sasl.start_authentication(configs, "localhost")
+    assert (next(exchange.talk), exchange.advice) == (f"\0ann\0{password}".encode(), sasl.MALFORMED_ENTRY)
+    assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize("password", ["/abc", "a//b", "/*a*/b", "a/"])
+def test_an_unquoted_password_may_look_like_a_comment(password: str) -> None:
+    entry = f"x.PlainLoginModule required\n  password={password}\n  username=ann\n;"
+    assert jaas.options(entry) == {"password": password, "username": "ann"}
+
+
+def test_the_entry_for_librdkafkas_credentials_is_well_formed() -> None:
+    password = 'a"\\\r\n;//'
+    entry = librdkafka.to_kafka_configs({"sasl.username": "ann", "sasl.password": password})["sasl.jaas.config"]
+    assert (jaas.options(entry)["password"], jaas.is_well_formed(entry)) == (password, True)
 
 
 def test_a_listeners_user_in_a_comment_does_not_exist() -> None:
