@@ -19,7 +19,7 @@ NEVER = 1000
 
 
 def zookeeper_broker(empty_responses: int, *, is_advertised: bool = True) -> ScriptedBroker:
-    """Return a broker of Kafka 2.8 that gets its metadata after it has reported an empty cluster so many times."""
+    """Return a broker with ZooKeeper that gets its metadata after it has reported an empty cluster so many times."""
 
     def is_starting() -> bool:
         return sum(name != "ApiVersions" for name, *_ in broker.requests) <= empty_responses
@@ -31,7 +31,8 @@ def zookeeper_broker(empty_responses: int, *, is_advertised: bool = True) -> Scr
         return MetadataResponse(cluster_id="c", brokers=brokers, controller_id=1, topics=listed("a", "b").topics)
 
     def cluster(_: Any) -> DescribeClusterResponse:
-        brokers = [] if is_starting() else [DescribeClusterBroker(1, *broker.address)]
+        # From Kafka 3.7 on, this response omits a controller that it does not list.
+        brokers = [] if is_starting() or not is_advertised else [DescribeClusterBroker(1, *broker.address)]
         return DescribeClusterResponse(cluster_id="c", brokers=brokers, controller_id=1 if brokers else -1)
 
     broker = ScriptedBroker(
@@ -50,8 +51,9 @@ def test_the_next_bootstrap_server_lists_the_topics() -> None:
         assert [topic.name for topic in kafka.list_topics()] == ["a", "b"]
 
 
-def test_a_list_of_brokers_waits_for_the_only_bootstrap_server() -> None:
-    with zookeeper_broker(3) as starting, admin(starting) as kafka:
+@pytest.mark.parametrize("empty_responses", [1, 2, 3])
+def test_a_list_of_brokers_waits_for_the_only_bootstrap_server(empty_responses: int) -> None:
+    with zookeeper_broker(empty_responses) as starting, admin(starting) as kafka:
         assert [broker.id for broker in kafka.describe_cluster().brokers] == [1]
 
 
@@ -73,3 +75,9 @@ def test_a_listener_that_is_not_advertised_lists_its_topics_at_once() -> None:
     with zookeeper_broker(0, is_advertised=False) as broker, admin(broker) as kafka:
         assert [topic.name for topic in kafka.list_topics()] == ["a", "b"]
     assert [name for name, *_ in broker.requests] == ["ApiVersions", "Metadata"]
+
+
+def test_a_listener_that_is_not_advertised_reports_its_cluster_at_once() -> None:
+    with zookeeper_broker(0, is_advertised=False) as broker, admin(broker) as kafka:
+        assert kafka.describe_cluster().id == "c"
+    assert [name for name, *_ in broker.requests] == ["ApiVersions", "DescribeCluster", "Metadata"]
