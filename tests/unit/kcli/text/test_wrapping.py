@@ -1,5 +1,7 @@
 """Lines that fit a terminal."""
 
+import pytest
+
 from kcli.text.shell_commands import line
 from kcli.text.wrapping import wrap_command, wrap_notice, wrap_sentence
 
@@ -54,3 +56,19 @@ def test_the_value_of_a_suggested_option_does_not_begin_a_line():
 
 def test_the_path_of_a_suggested_command_does_not_begin_a_line():
     assert wrap_notice("Move it away: mv /data /data.old", 24).splitlines() == ["Move it away:", "  mv /data /data.old"]
+
+
+@pytest.mark.parametrize(
+    "notice",
+    [
+        "Command must include exactly one action: --list, --describe, --delete, --reset-offsets",
+        "Examples: --topic orders, --broker 0, --user ann, --client-id web.",
+    ],
+)
+def test_a_list_of_options_is_wrapped_as_a_sentence(notice):
+    assert wrap_notice(notice, 46).splitlines() == wrap_sentence(notice, 46)
+
+
+def test_a_comma_in_a_value_does_not_turn_options_into_a_sentence():
+    notice = "To select exactly these: --group a, --consumer.config reboot"
+    assert wrap_notice(notice, 54).splitlines() == ["To select exactly these:", "  --group a, --consumer.config reboot"]
