@@ -392,6 +392,22 @@ KEEPING_DATA = (
         harm="a benchmark fills the disk of a local cluster",
         tests=("tests/unit/kcli/perf/test_disk_use.py",),
     ),
+    GuardBug(
+        name="a-topic-is-empty-if-its-leaders-say-so",
+        file="kcli/changes/effects/record_counts.py",
+        old="        if log_end.offset > ends[partition].offset\n",
+        new="        if False\n",
+        harm="undo deletes acknowledged records that a leader does not report",
+        tests=("tests/unit/kcli/changes/test_effects.py",),
+    ),
+    GuardBug(
+        name="replicas-are-asked-as-by-a-consumer",
+        file="kcli/client/admin/offsets.py",
+        old="committed_only=False, reader=DEBUGGING)",
+        new="committed_only=False)",
+        harm="a topic with records beyond its high watermark is deleted as empty",
+        tests=("tests/sim/test_empty_topics.py",),
+    ),
 )
 
 # Plans of reassignments, can-stop.
