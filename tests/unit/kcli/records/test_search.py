@@ -16,6 +16,7 @@ AVRO_42 = b"\0\0\0\0\1\x54"
 UUID_LIKE_A_FRAME = bytes.fromhex("0071c3e2a9d84f0b9c1d5e6f708192a3")
 KEY_WITH_ID_200000 = b"\0" + (200_000).to_bytes(4) + b"\x54"
 BINARY_KEY = b"\xff" * len(AVRO_42)
+TIMESTAMP_KEY = (1_790_000_000_000).to_bytes(8)
 DENIED = RegistryError(403, 403, "Forbidden")
 DOWN = RegistryUnreachable("It is down")
 
@@ -100,6 +101,16 @@ def test_a_denied_common_id_ends_a_search_even_among_binary_keys(schemas, schema
     run(search, *[b"7"] * 600, key=BINARY_KEY)
     _, end, undecided = run(search, b"7", key=b"\0" + schema_id.to_bytes(4) + b"\x54")
     assert (end, undecided is not None) == (0, True)
+
+
+@pytest.mark.parametrize(
+    ("failure", "key", "value", "is_advised"),
+    [(DENIED, TIMESTAMP_KEY, b"7", True), (DOWN, TIMESTAMP_KEY, b"7", False), (DENIED, None, AVRO_42, False)],
+)
+def test_only_a_denied_key_schema_gets_the_advice_to_name_the_key_format(schemas, failure, key, value, is_advised):
+    schemas.failure = failure
+    _, _, undecided = run(search_for_42(schemas), value, key=key)
+    assert ("--key-format hex" in undecided.advice) == is_advised
 
 
 def test_a_stray_binary_key_does_not_excuse_a_denied_key_schema(schemas):

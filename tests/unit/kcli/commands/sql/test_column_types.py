@@ -320,3 +320,52 @@ def test_nested_avro_numbers_keep_their_exact_values_and_sort_order(topic, seed)
     topic.write(record(top=avro_type), *({"top": value} for value in values))
     assert topic.query(f"SELECT value.top{path} FROM t ORDER BY 1") == [(number,) for number in sorted(numbers)]
     assert topic.warnings == []
+
+
+TWO_MESSAGES = """syntax = "proto3"; import "confluent/type/decimal.proto";
+    message Order { string version = 1; confluent.type.Decimal amount = 2; Buyer by = 3; }
+    message Refund { int32 version = 1; double amount = 2; Clerk by = 3; string reason = 4; }
+    message Buyer { string name = 1; } message Clerk { int32 name = 1; string desk = 2; }"""
+ORDERS = (
+    {"version": "1.1", "amount": "0.10", "by": {"name": "07"}},
+    {"version": "1.10", "amount": "12345678901234567.89"},
+)
+
+
+def test_a_message_without_records_types_only_the_fields_that_the_others_lack(topic):
+    topic.write(TWO_MESSAGES, *ORDERS, schema_type=PROTOBUF)
+    assert topic.query("SELECT value.version FROM t GROUP BY 1 ORDER BY 1") == [("1.1",), ("1.10",)]
+    statement = "SELECT sum(value.amount), max(value.by.name), max(value.by.desk), max(value.reason) FROM t"
+    assert topic.query(statement) == [(decimal.Decimal("12345678901234567.99"), "07", None, None)]
+    assert topic.warnings == []
+
+
+def test_a_decimal_that_shares_its_column_with_a_double_is_rounded_with_a_warning(topic):
+    topic.write(TWO_MESSAGES, *ORDERS, schema_type=PROTOBUF)
+    topic.write(TWO_MESSAGES, {"amount": 0.5}, schema_type=PROTOBUF, message="Refund")
+    assert topic.query("SELECT min(value.amount) FROM t") == [(0.1,)]
+    assert topic.warnings == [
+        "value.amount of t is rounded to a DOUBLE, because another message or version has that type for it."
+    ]
+
+
+@pytest.mark.parametrize(("kind", "scalar"), [("long", 7), (MILLIS, "2026-01-31T12:30:00.000Z")])
+def test_a_union_with_a_number_or_a_time_keeps_its_records(topic, kind, scalar):
+    topic.write(record(buyer=[kind, record("Guest", name="string")]), {"buyer": scalar}, {"buyer": {"name": "ann"}})
+    assert [json.loads(buyer) for (buyer,) in topic.query("SELECT value.buyer FROM t")] == [scalar, {"name": "ann"}]
+    assert topic.warnings == []
+
+
+@pytest.mark.parametrize(
+    ("statement", "result"),
+    [
+        ("SELECT sum(value.buyer) FROM t", 16),
+        ("SELECT count(*) FROM t JOIN range(8) r(id) ON value.buyer = r.id", 1),
+        ("WITH sales(id) AS (SELECT value.buyer FROM t) SELECT max(id) FROM sales", 9),
+    ],
+)
+def test_a_statement_can_calculate_with_the_numbers_of_a_union(topic, statement, result):
+    buyers = (7, 9, *[{"name": "ann"}] * 3)
+    topic.write(record(buyer=["long", record("Guest", name="string")]), *({"buyer": buyer} for buyer in buyers))
+    assert topic.query(statement) == [(result,)]
+    assert topic.warnings == ["value.buyer of t is NULL for 3 values that are not a valid number."]

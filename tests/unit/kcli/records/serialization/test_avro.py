@@ -233,3 +233,45 @@ def test_only_long_recursive_records_need_the_private_reader_of_fastavro(monkeyp
     assert codec_of(CHAIN).decode(short_record) == value
     with pytest.raises(Undecodable, match="too long to decode safely"):
         codec_of(CHAIN).decode(b"\x00\x02" * 200_000)
+
+
+def test_an_enum_may_have_the_symbols_that_java_accepts():
+    state = {"type": "enum", "name": "State", "symbols": ["S1", "ÅPEN"]}
+    schema = record("Case", states={"type": "array", "items": state})
+    schema["fields"].append({"name": "last", "type": "State", "default": "ÅPEN"})
+    codec = codec_of(schema)
+    assert codec.encode({"states": ["ÅPEN", "S1"]}) == b"\4\2\0\0\2"
+    assert codec.decode(b"\4\2\0\0\2") == {"states": ["ÅPEN", "S1"], "last": "ÅPEN"}
+    with pytest.raises(InvalidValue, match="one of S1, ÅPEN"):
+        codec.encode({"states": ["S0"]})
+
+
+@pytest.mark.parametrize(
+    ("text", "moment"),
+    [
+        ("20260131T123000.500Z", "2026-01-31T12:30:00.500Z"),
+        ("2026-01-31 12:30:00,5 +01:00", "2026-01-31T11:30:00.500Z"),
+        ("2026-01-31T12", "2026-01-31T12:00:00.000Z"),
+        ("2026-W05-6T12:30-0130", "2026-01-31T14:00:00.000Z"),
+        ("2026-01-27+00:00", "2026-01-27T00:00:00.000Z"),
+        ("20260127000000000", "2026-01-27T00:00:00.000Z"),
+    ],
+)
+def test_other_spellings_of_a_time_are_accepted(text, moment):
+    assert codec_of(MILLIS).encode(text) == written(MILLIS, datetime.fromisoformat(moment))
+
+
+@pytest.mark.parametrize(
+    ("kind", "text"),
+    [
+        (MILLIS, "1801011512345"),
+        (MILLIS, "2026-01-27+01:00"),
+        (MILLIS, "2026-01-31T12:30.5"),
+        (MILLIS, "20260131123000"),
+        (logical("int", "time-millis"), "12.30"),
+    ],
+)
+def test_a_text_that_python_takes_for_another_time_is_rejected(kind, text):
+    with pytest.raises(InvalidValue) as error:
+        codec_of(record("Event", at=kind)).encode({"at": text})
+    assert error.value.describe("value").startswith("value.at: expected a time such as")

@@ -210,3 +210,32 @@ def test_confluent_style_json_includes_default_values_of_unset_proto2_fields():
         for notation in (Notation.CONFLUENT, Notation.READABLE)
     ]
     assert values == [{"a": 5, "b": ""}, {}]
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "field"),
+    [
+        ("Order", {"state": 1.5}, "state"),
+        ("Order.Item", {"weights": ["1e39"]}, "weights"),
+        ("Maps", {"numbers": {"1": "1e999"}}, "numbers"),
+        ("Known", {"took": "1.5e-3s"}, "took"),
+        ("Known", {"at": "2026-01-31T12:30:01.5e-3Z"}, "at"),
+    ],
+)
+def test_input_that_would_become_another_number_is_rejected(name, value, field):
+    with pytest.raises(InvalidValue) as error:
+        codec_of(name).encode(value)
+    assert error.value.path == (field,)
+
+
+@pytest.mark.parametrize(
+    ("name", "lenient", "standard"),
+    [
+        ("Order", {"order_id": 1, "orderId": 2}, {"order_id": 2}),
+        ("Order", {"state": 1.0}, {"state": "PAID"}),
+        ("Order.Item", {"weights": ["1e3", "-Infinity"]}, {"weights": [1000, "-Infinity"]}),
+        ("Known", {"took": "0.5e-3s"}, {"took": "0.000500s"}),
+    ],
+)
+def test_lenient_input_that_has_one_meaning_is_accepted(name, lenient, standard):
+    assert codec_of(name).encode(lenient) == codec_of(name).encode(standard)

@@ -1,0 +1,228 @@
+"""Reading with a subject, a version or a schema file that the user has named."""
+
+import io
+import json
+
+import fastavro
+import pytest
+
+from kcli.records.registry import AVRO, PROTOBUF, RegistryError, RegistryUnreachable, Schema, SchemaVersion
+from kcli.records.registry.directory import SchemaDirectory
+from kcli.records.serialization import framing
+from kcli.records.serialization.decoder import RecordDecoder
+from kcli.records.serialization.formats import Format
+from kcli.records.serialization.named_formats import MAX_VAIN_LOOKUPS, UNCHECKED_ID
+from kcli.records.serialization.prefixed_values import AMBIGUOUS_PREFIX
+from tests.support.sample_data.memory_schemas import MemorySchemas
+
+
+def record(name="Order", /, **fields):
+    declared = [
+        {"name": key, **(kind if isinstance(kind, dict) and "aliases" in kind else {"type": kind})}
+        for key, kind in fields.items()
+    ]
+    return {"type": "record", "name": name, "fields": declared}
+
+
+def renamed(old_name, kind):
+    return {"type": kind, "aliases": [old_name]}
+
+
+def enum(*symbols):
+    return {"type": "enum", "name": "State", "symbols": list(symbols)}
+
+
+def array(items):
+    return {"type": "array", "items": items}
+
+
+def time_type(unit):
+    return {"type": "long", "logicalType": f"timestamp-{unit}"}
+
+
+def avro(schema, datum):
+    stream = io.BytesIO()
+    fastavro.schemaless_writer(stream, schema, datum)
+    return stream.getvalue()
+
+
+def subject_with(*versions, schema_type=AVRO):
+    schemas = MemorySchemas()
+    for version in versions:
+        schemas.add("s", f'syntax = "proto3"; {version}' if schema_type == PROTOBUF else version, schema_type)
+    return schemas
+
+
+def by_subject(schemas, name="s", message_type=None):
+    return RecordDecoder(lambda: schemas, value_format=Format(subject=name, message_type=message_type))
+
+
+def by_file(path, schema):
+    path.write_text(json.dumps(schema))
+    return RecordDecoder(lambda: None, value_format=Format("avro", str(path)))
+
+
+OPENED = record("Opened", account="string")
+STATES = [record(state=enum("NEW", "PAID")), record(state=enum("NEW", "CANCELLED", "PAID"))]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "datum", "shown"),
+    [
+        (*STATES, {"state": "PAID"}, {"state": "PAID"}),
+        (record(a="long", b="long"), record(b="long", a="long"), {"a": 1, "b": 2}, {"a": 1, "b": 2}),
+        (record(old="long"), record(unrelated="long"), {"old": 1}, {"old": 1}),
+        (
+            record(mail="string", at="long"),
+            record(email=renamed("mail", "string"), at=time_type("millis")),
+            {"mail": "a", "at": 0},
+            {"email": "a", "at": "1970-01-01T00:00:00.000Z"},
+        ),
+        (
+            record(at=time_type("millis")),
+            record(at=time_type("micros")),
+            {"at": 1000},
+            {"at": "1970-01-01T00:00:01.000Z"},
+        ),
+        (
+            record(mail="string", email="string"),
+            record(email=renamed("mail", "string")),
+            {"mail": "a", "email": "b"},
+            {"mail": "a", "email": "b"},
+        ),
+        (
+            record(n="int", next=["null", "Order"]),
+            record(count=renamed("n", "long"), added="string", next=["Order", "null"]),
+            {"n": 1, "next": {"n": 2, "next": None}},
+            {"count": 1, "next": {"count": 2, "next": None}},
+        ),
+        (
+            record(event=["null", OPENED]),
+            record(event=["null", OPENED, record("Closed", account="string")]),
+            {"event": {"account": "a"}},
+            {"event": {"Opened": {"account": "a"}}},
+        ),
+        (record(body="bytes"), record(body="string"), {"body": b"hello"}, {"body": "hello"}),
+        (STATES[0], STATES[1] | {"name": "Sale", "aliases": ["Order"]}, {"state": "PAID"}, {"state": "PAID"}),
+    ],
+    ids=["enum", "order", "no alias", "alias", "unit", "both names", "recursive", "new branch", "bytes", "new name"],
+)
+def test_an_older_avro_record_keeps_its_values_under_the_names_of_the_subject(old, new, datum, shown):
+    decoder = by_subject(subject_with(old, new))
+    assert (decoder.value(framing.prefix(1) + avro(old, datum)).value, decoder.problems()) == (shown, [])
+
+
+def test_a_subject_reads_the_ids_of_another_registry():
+    """Here they mean another type, a version that does not fit the bytes, or nothing."""
+    schemas = subject_with(record("Point", x="long", y="long"), record(id="long"), record(id="long", n="long"))
+    decoder = by_subject(schemas)
+    values = [decoder.value(framing.prefix(schema_id) + b"\x0e\4").value for schema_id in (1, 2, 99) * 2]
+    assert (values, decoder.problems(), schemas.requests) == ([{"id": 7, "n": 2}] * 6, [], 4)
+
+
+def test_the_named_subject_determines_the_registry_context_of_an_id(tmp_path):
+    directory = SchemaDirectory(str(tmp_path))
+    directory.add(SchemaVersion("t-value", 1, 1, Schema(AVRO, json.dumps(record(state=enum("A", "B"))))))
+    for number, schema in enumerate(STATES, 1):
+        directory.add(SchemaVersion(":.eu:s", number, number, Schema(AVRO, json.dumps(schema), context=".eu")))
+    assert by_subject(directory, ":.eu:s@2").value(framing.prefix(1) + b"\2", (), "t").value == {"state": "PAID"}
+
+
+@pytest.mark.parametrize("failure", [RegistryUnreachable("It is down"), RegistryError(403, 403, "Forbidden")])
+def test_an_id_that_cannot_be_looked_up_is_read_with_a_warning(failure):
+    schemas = subject_with(*STATES)
+    decoder = by_subject(schemas)
+    schemas.failure = failure
+    assert [decoder.value(framing.prefix(schema_id) + b"\0").value for schema_id in (1, 2)] == [{"state": "NEW"}] * 2
+    assert decoder.problems() == [f"1 value has {UNCHECKED_ID}."]
+
+
+@pytest.mark.parametrize("failure", [None, RegistryError(403, 403, "Forbidden")])
+def test_values_without_an_id_cost_few_lookups_and_do_not_hide_a_later_id(failure):
+    old = record(note=["null", "string"], state=enum("NEW", "PAID"), name="string")
+    new = record(note=["null", "string"], state=enum("NEW", "CANCELLED", "PAID"), name="string")
+    schemas = subject_with(old, new)
+    decoder = by_subject(schemas)
+    schemas.failure = failure
+    values = [{"note": None, "state": "PAID", "name": str(number)} for number in range(100, 400)]
+    assert [decoder.value(avro(new, value)).value for value in values] == values
+    assert (schemas.requests, decoder.problems()) == (1 + MAX_VAIN_LOOKUPS, [])
+    schemas.failure = None
+    assert decoder.value(framing.prefix(1) + avro(old, values[0])).value == values[0]
+
+
+@pytest.mark.parametrize(
+    ("written", "named", "data", "shown"),
+    [
+        (
+            "message User { string mail = 1; }",
+            "message User { string email = 1; int32 age = 2; }",
+            b"\0\n\1a",
+            {"email": "a", "age": 0},
+        ),
+        (
+            "package a; message A { string a = 1; } message B { string b = 1; }",
+            "package b; message B { string b = 1; } message A { string new = 1; }",
+            b"\0\n\1x",
+            {"new": "x"},
+        ),
+        ("message Old { string a = 1; }", "message New { string b = 1; }", b"\0\n\1x", {"b": "x"}),
+        ("message A {} message B { string b = 1; }", "message A {}", b"\2\2\n\1x", {"b": "x"}),
+        ("message B { string b = 1; } message A {}", "message A { string a = 1; }", b"\0\n\1x", {"b": "x"}),
+        ("message A { int64 old = 1; }", "message A { int32 n = 1; }", b"\0\x08\7", {"n": 7}),
+        (
+            "message A { map<string, int64> n = 1; }",
+            "message A { map<string, int32> n = 1; }",
+            b"\0\n\x09\n\1a\x10\x87\x80\x80\x80\x10",
+            {"n": {"a": "4294967303"}},
+        ),
+        ("message A { sint32 n = 1; }", "message A { int32 n = 1; }", b"\0\x08\1", {"n": -1}),
+    ],
+    ids=["field", "package", "message", "added message", "removed message", "small int64", "large int64", "zigzag"],
+)
+def test_a_protobuf_record_of_another_version_keeps_its_values(written, named, data, shown):
+    decoder = by_subject(subject_with(written, named, schema_type=PROTOBUF))
+    assert (decoder.value(framing.prefix(1) + data).value, decoder.problems()) == (shown, [])
+
+
+def test_a_named_protobuf_message_reads_renumbered_fields_and_unknown_ids():
+    versions = ("message A { int32 x = 1; int32 y = 2; }", "message A { int32 x = 2; int32 y = 1; }")
+    decoder = by_subject(subject_with(*versions, schema_type=PROTOBUF), message_type="A")
+    values = [decoder.value(framing.prefix(schema_id, [0]) + b"\x08\7").value for schema_id in (1, 2, 99)]
+    assert values == [{"x": 7, "y": 0}, {"x": 0, "y": 7}, {"x": 0, "y": 7}]
+
+
+def test_a_schema_id_is_not_read_as_fields(tmp_path):
+    schema = record(id="long", by="string", labels=array("string"))
+    value = {"id": 42, "by": "ann", "labels": ["red"]}
+    decoder = by_file(tmp_path / "post.avsc", schema)
+    assert [decoder.value(start + avro(schema, value)).value for start in (framing.prefix(100_001), b"")] == [value] * 2
+    assert decoder.problems() == []
+
+
+def test_bytes_that_are_exact_with_and_without_an_id_are_fields_unless_the_record_or_earlier_ones_decide(tmp_path):
+    schema = record(a="long", b="long", c="long", d="long", xs=array("long"))
+    plain = {"a": 0, "b": 0, "c": 0, "d": 0, "xs": [5, 4, 3, 2, 1, 9]}
+    after_id = {"a": 5, "b": 4, "c": 3, "d": 2, "xs": [9]}
+    data = avro(schema, plain)
+    assert data == framing.prefix(12) + avro(schema, after_id)
+
+    decoder = by_file(tmp_path / "stats.avsc", schema)
+    assert decoder.value(data, [("__value_schema_id", framing.prefix(3))]).value == plain
+    assert decoder.problems() == []
+    assert decoder.value(data).value == plain
+    assert decoder.problems() == [f"1 value has {AMBIGUOUS_PREFIX}."]
+    assert decoder.value(framing.prefix(12) + avro(schema, after_id | {"xs": []})).value == after_id | {"xs": []}
+    assert decoder.value(data).value == after_id
+
+
+def test_message_indexes_that_depend_on_the_serializer_get_a_warning(tmp_path):
+    """Python's serializer counts the entry type of the map, and Java's does not."""
+    path = tmp_path / "order.proto"
+    path.write_text('syntax = "proto3"; message Order { map<int32, int32> m = 1; message Line {} message Refund {} }')
+    decoder = RecordDecoder(lambda: None, value_format=Format("protobuf", str(path)))
+    names = [decoder.value(framing.prefix(1, indexes)).schema["message"] for indexes in ([0], [0, 0], [0, 2])]
+    assert (names, decoder.problems()) == (["Order", "Order.Line", "Order.Refund"], [])
+    decoder.value(framing.prefix(1, [0, 1]))
+    (problem,) = decoder.problems()
+    assert problem.endswith("--value-type chooses one.")

@@ -1,0 +1,59 @@
+"""Binary keys that only begin like a schema ID do not use up the lookups for the Avro keys after them."""
+
+import random
+
+import pytest
+
+from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.cluster.local_cluster import LocalCluster
+from kcli.commands.cluster.clone.schema_copier import SchemaCopier
+from kcli.commands.copy.registries import SourceSchemas
+from kcli.records.serialization import framing
+from kcli.records.serialization.decoder import RecordDecoder
+from kcli.records.serialization.schema_cache import MAX_UNKNOWN_SCHEMAS
+from kcli_protocol.records.batch import Record, header
+from kcli_protocol.records.build import build
+from tests.support.sample_data.memory_schemas import MemorySchemas
+
+DAY_MS = 86_400_000
+COUNT = 2 * MAX_UNKNOWN_SCHEMAS
+FALSE_KEYS = {
+    "UUIDs": [b"\0\x7f" + random.Random(number).randbytes(14) for number in range(COUNT)],
+    "timestamps": [(1_790_000_000_000 + number * DAY_MS).to_bytes(8) for number in range(COUNT)],
+}
+# They are as long as a timestamp, as a UUID, and as neither.
+AVRO_KEYS = {text: framing.prefix(1) + bytes([2 * len(text)]) + text.encode() for text in ("ab", "a" * 10, "a")}
+pytestmark = [pytest.mark.parametrize("kind", FALSE_KEYS), pytest.mark.parametrize("text", AVRO_KEYS)]
+
+
+@pytest.fixture
+def schemas():
+    schemas = MemorySchemas()
+    schemas.add("t-key", '"string"')
+    return schemas
+
+
+@pytest.fixture
+def records(kind, text):
+    return [Record(0, 0, key, None, ()) for key in (*FALSE_KEYS[kind], AVRO_KEYS[text])]
+
+
+def test_a_consumer_decodes_the_later_keys(schemas, records, text):
+    decoder = RecordDecoder(lambda: schemas)
+    *_, decoded = (decoder.key(record.key, (), "t") for record in records)
+    assert (decoded.value, schemas.requests) == (text, MAX_UNKNOWN_SCHEMAS + 1)
+    assert decoder.problems()[0] == "100 keys were not decoded: lookups were suspended after 100 unknown schema IDs."
+
+
+def test_a_copy_finds_the_schema_of_the_later_keys(schemas, records):
+    source = SourceSchemas(schemas, RecordDecoder(lambda: schemas), lambda warning: None)
+    assert [use for record in records for use, _ in source.named_by("t", record)] == [("t", "key", 1)]
+    assert schemas.requests <= MAX_UNKNOWN_SCHEMAS + 2
+
+
+def test_a_clone_saves_the_schema_of_the_later_keys(schemas, records, tmp_path):
+    notices = []
+    copier = SchemaCopier(schemas, LocalCluster(str(tmp_path)), notices.append, is_required=True)
+    data = build(records)
+    copier.copy_schemas_of([FetchedBatch("t", 0, header(data), memoryview(data), 0)])
+    assert (copier.count, len(notices)) == (1, 1)
