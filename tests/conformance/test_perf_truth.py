@@ -2,13 +2,17 @@
 
 import json
 from collections import Counter
+from itertools import pairwise
+from random import Random
 
 import pytest
 from confluent_kafka import Producer
 
 from kcli.perf import hdr_histogram
+from kcli.perf.limits import MISSED
 from kcli.testing import Cluster
 from tests.support.running.consoles import SECONDS
+from tests.support.thorough import seeds
 
 CLIENTS = ["kcli", pytest.param("kafka-python", marks=pytest.mark.long)]
 STALL_S = 0.2
@@ -152,3 +156,20 @@ def test_a_search_with_two_producers_counts_each_record_once_and_shows_a_stall(c
     latencies = latencies_us(result["histogram"])
     assert len(latencies) == step["records"] == step["records_per_second"] * step["measured_ms"] / 1000
     assert latencies[0] >= 1000 * SHOWN_STALL_MS
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("seed", seeds(1, thorough=6))
+def test_a_search_confirms_no_step_during_which_the_broker_has_stalled(cluster, kcli, calls, tmp_path, seed):
+    """A step has so few records that each of them has to meet the limit."""
+    kcli("configs --alter --topic a --add-config message.timestamp.type=LogAppendTime")
+    line = f"perf max a --p99 1s --max-rate 10 --min-rate 10 --duration 2s --json -b {cluster.bootstrap}"
+    with cluster.fault("Produce", delay=2, skip=Random(seed).randrange(10, 50), times=1):
+        process = calls.kcli(line.split(), b"", tmp_path, seconds=3 * SECONDS)
+    assert process.returncode in (0, MISSED), process.stderr
+    stored_ms = [*map(int, kcli("consume a --last 1000 -f %T\\n").stdout.split())]
+    assert max(later - earlier for earlier, later in pairwise(stored_ms)) >= 1990
+    if process.returncode == 0:
+        confirmed_ms = stored_ms[-json.loads(process.stdout)["steps"][-1]["records"] :]
+        assert len(confirmed_ms) == 20
+        assert max(later - earlier for earlier, later in pairwise(confirmed_ms)) <= 1000 + 100

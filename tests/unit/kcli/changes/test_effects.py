@@ -5,11 +5,12 @@ from contextlib import nullcontext
 import pytest
 
 from kcli.changes.effects import plan, render, usage
+from kcli.changes.effects.deletion import preview_deletion
 from kcli.changes.effects.plan import Defaults, Effect, Losses, RetentionChange, RetentionLimits, TopicLoss
 from kcli.changes.effects.record_counts import count_records
 from kcli.changes.effects.retention import find_losses
 from kcli.changes.optional_reads import may_hide_topics
-from kcli.client.model import ConfigResource
+from kcli.client.model import ConfigResource, TopicPartition
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
@@ -175,3 +176,26 @@ def test_only_a_preview_gives_up_on_a_response_that_is_still_arriving(script):
     assert count_records(script.world, {"empty": LATEST}) == {"empty": None}
     assert not may_hide_topics(script.world)
     assert script("kcli topics create new\nkcli topics undo") == "Created topic new.\nDeleted topic new."
+
+
+@pytest.fixture
+def hidden_records(script):
+    """The leader of a new topic reports no records, but broker 2 has some."""
+    script("broker 2\nkcli topics create new --replica-assignment 1:2")
+    script.world.replica_ends[2, TopicPartition("new", 0)] = 500
+    return script
+
+
+def test_undo_keeps_a_topic_whose_follower_has_a_longer_log(hidden_records):
+    assert "Topic new may have records, so undo does not delete it" in hidden_records("kcli topics undo")
+    assert "new" in hidden_records.world.topics
+
+
+def test_the_preview_of_a_deletion_does_not_call_a_topic_with_a_longer_replica_empty(hidden_records):
+    preview = preview_deletion(hidden_records.world, ["empty", "new"])
+    assert (preview.lines, preview.empty_topics) == (["The number of records in new is unknown."], ["empty"])
+
+
+def test_a_replica_that_does_not_respond_is_ignored(hidden_records):
+    hidden_records.world.mute.add(2)
+    assert count_records(hidden_records.world, {"new": LATEST}) == {"new": 0}

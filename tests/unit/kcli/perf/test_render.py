@@ -117,3 +117,10 @@ def test_end_to_end_latency_summary_has_average_and_percentiles() -> None:
     assert perf.latency_summary(latencies, 387_590_000) == (
         "Avg latency: 19.3795 ms\nPercentiles: 50th = 1, 99th = 191, 99.9th = 191\n"
     )
+
+
+@pytest.mark.parametrize(
+    ("target", "shown"), [(2_000_000.0, "2000000"), (999_999.7, "1000000"), (20_000.0, "20000"), (0.5, "0.5")]
+)
+def test_the_note_on_coordinated_omission_has_the_target_without_an_exponent(target, shown):
+    assert f" due at {shown} records/sec " in perf.corrected(Latencies([(1000, 1)]), target)

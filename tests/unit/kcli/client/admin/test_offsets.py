@@ -306,3 +306,18 @@ def test_list_offsets_does_not_wait_for_a_partition_that_the_metadata_lacks() ->
     with ScriptedBroker({"Metadata": lambda _: led(broker, 1)}) as broker, admin(broker, time=time) as kafka:
         assert codes_of(kafka.list_offsets({TopicPartition("t", 1): -1})) == {("t", 1): 3}
     assert time.slept == []
+
+
+def test_each_replica_reports_its_own_log_end_although_another_address_is_not_a_broker() -> None:
+    partition = TopicPartition("t", 0)
+    responses = {"Metadata": lambda _: led_by(leader, follower, stranger)}
+    with (
+        ScriptedBroker(responses | {"ListOffsets": offsets_response(partition_result(0, offset=0))}) as leader,
+        ScriptedBroker(responses | {"ListOffsets": offsets_response(partition_result(0, offset=500))}) as follower,
+        ScriptedBroker({"ApiVersions": b"HTTP/1.1 400 Bad Request\r\n\r\n"}) as stranger,
+        admin(leader) as client,
+    ):
+        ends = client.log_end_offsets({broker: [partition] for broker in range(3)})
+    assert [ends[broker][partition].offset for broker in (0, 1)] == [0, 500]
+    assert isinstance(ends[2], Unreachable)
+    assert [request.replica_id for name, _, request in follower.requests if name == "ListOffsets"] == [-2]

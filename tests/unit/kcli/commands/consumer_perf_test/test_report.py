@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.commands.consumer_perf_test.report import CLOCKS, make_report, start_progress
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask
 from kcli.perf.model import Interval, Schedule, StatsWindow
@@ -112,3 +113,15 @@ def test_detailed_rows_add_up_the_intervals(capsys):
         bar.on_interval(Interval(StatsWindow(start_ms, 2000, records=10, bytes=2**20, total_ms=0, max_ms=0)))
     rows = [line.split(", ")[2:6] for line in capsys.readouterr().out.splitlines()]
     assert rows == [["1.0000", "0.5000", "10", "5.0000"], ["2.0000", "0.5000", "20", "5.0000"]]
+
+
+@pytest.mark.parametrize(
+    ("stall_ms", "partitions", "warns", "exit_code"),
+    [(1900, 2, False, 0), (2500, 2, True, 2), (2500, 100, True, 0)],
+)
+def test_a_stall_misses_the_limit_if_it_can_hide_one_percent_of_the_records(stall_ms, partitions, warns, exit_code):
+    run = run_of(1000)
+    run.total.end_to_end.add(5, 1000)
+    stalls_ms = {TopicPartition("orders", index): 0 if index else stall_ms for index in range(partitions)}
+    result = report("--latency --max-p99 1s", run, stalls_ms=stalls_ms)
+    assert ("wait of 2.5 s for orders-0." in result.advice, result.exit_code) == (warns, exit_code)

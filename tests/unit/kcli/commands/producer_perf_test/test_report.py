@@ -65,3 +65,27 @@ def test_a_run_that_ends_in_its_warmup_gets_a_warning(options, warns):
 def test_json_has_the_options_that_repeat_the_run(options, seed, warmup):
     run = report(f"--num-records 100 {options}").data["run"]
     assert (run["random_seed"], run.get("warmup_records")) == (seed, warmup)
+
+
+@pytest.mark.parametrize(
+    ("options", "stalled_records", "stall_ms", "warns", "exit_code"),
+    [
+        ("--max-p99 1s", 5, 8000, True, 0),
+        ("--max-p99 1s", 50, 8000, False, 2),
+        ("--max-p99 1s", 5, 1900, False, 0),
+        ("--max-p99 10s", 5, 8000, False, 0),
+        ("", 5, 8000, False, 0),
+    ],
+)
+def test_a_run_without_a_throughput_warns_of_a_long_stall_that_its_limit_does_not_show(
+    options, stalled_records, stall_ms, warns, exit_code
+):
+    run = run_of(1000)
+    run.total.end_ms += stall_ms
+    run.total.add(run.total.end_ms, stall_ms, stalled_records, 100 * stalled_records)
+    result = report(f"--duration 10s {options}", run=run)
+    warning = (
+        "Warning: --max-p99 does not show a stall of 8 s, during which few records were sent. "
+        "To include stalls, set a --throughput."
+    )
+    assert (result.advice, result.exit_code) == (warning if warns else "", exit_code)

@@ -1,0 +1,198 @@
+"""A benchmark's gate passes only if the stored records and their times bear it out, and a healthy run passes."""
+
+import re
+from random import Random
+
+import pytest
+
+from kcli.client.model import ConfigChange, ConfigResource
+from kcli.perf.limits import MISSED
+from tests.sim.benchmarks import APPLICATION_RATE, CLIENT, TICK_S, benchmark_cluster
+from tests.sim.doors import BIRTH_MS
+from tests.support.thorough import seeds
+
+ONE_PARTITION = ((1,),)
+TWO_PARTITIONS = ((1,), (2,))
+CONSUME = "perf consume orders --from-latest --timeout 60000"
+# The buffer holds less than 1% of the records of a run, so those that wait in it do not decide the percentile.
+SMALL_BUFFER = "--record-size 100 -X batch.size=700 -X buffer.memory=700"
+
+
+def warnings(outcome):
+    return [line for line in outcome.stderr.splitlines() if line.startswith("Warning")]
+
+
+def test_a_consumer_misses_its_limit_if_a_broker_withholds_records_until_the_end():
+    with benchmark_cluster(TWO_PARTITIONS) as cluster:
+        cluster.start_application(0)
+        cluster.start_application(1)
+        cluster.at(1.1, cluster.cut, 2, CLIENT)
+        outcome = cluster.kcli(f"{CONSUME} --duration 5s --latency --max-p99 1s")
+    assert outcome.data["end_to_end_ms"]["p99"] < 1000
+    assert (outcome.exit_code, outcome.data["limits"][0]["measured"]) == (MISSED, None)
+    (warning,) = warnings(outcome)
+    assert re.match(r"Warning: The run ended after a wait of 3\.\d s for orders-1\. The latency leaves out", warning)
+
+
+def test_an_idle_partition_of_a_dead_broker_fails_no_gate():
+    with benchmark_cluster(TWO_PARTITIONS) as cluster:
+        cluster.start_application(0)
+        cluster.at(1, cluster.nodes.crash, 2)
+        outcome = cluster.kcli(f"{CONSUME} --duration 5s --latency --max-p99 1s")
+    assert (outcome.exit_code, warnings(outcome)) == (0, [])
+
+
+def test_a_fetch_that_waits_for_its_maximum_time_is_no_stall():
+    with benchmark_cluster(TWO_PARTITIONS) as cluster:
+        cluster.start_application(0)
+        cluster.start_application(1, until_s=0.5)
+        outcome = cluster.kcli(f"{CONSUME} --duration 5s --latency --max-p99 1s -X fetch.max.wait.ms=20000")
+    assert (outcome.exit_code, warnings(outcome)) == (0, [])
+
+
+def test_the_steady_state_of_a_consumer_includes_an_outage_across_the_end_of_the_warmup():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.start_application(0)
+        cluster.at(1, cluster.cut, 1, CLIENT)
+        cluster.at(5, cluster.mend)
+        steady = cluster.kcli(f"{CONSUME} --duration 8s --warmup-time 2s").data["steady"]
+    assert steady["elapsed_ms"] == pytest.approx(6000, abs=250)
+    assert 5.8 <= steady["records"] / APPLICATION_RATE <= 7.2  # a second of the warm-up's records may arrive late
+
+
+def test_the_steady_state_of_a_consumer_leaves_out_a_pause_between_two_producers():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.start_application(0, until_s=1)
+        cluster.start_application(0, since_s=5)
+        outcome = cluster.kcli(f"{CONSUME} --duration 7s --warmup-time 2s --min-rate 95")
+    assert (outcome.exit_code, outcome.data["steady"]["elapsed_ms"]) == (0, pytest.approx(2000, abs=250))
+
+
+def test_a_paced_mixed_run_misses_its_limit_if_its_producer_was_blocked():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.at(1, cluster.cut, 1, CLIENT)
+        cluster.at(5, cluster.mend)
+        outcome = cluster.kcli(f"perf mixed orders --num-records 2000 --throughput 1000 --max-p99 1s {SMALL_BUFFER}")
+    assert outcome.data["end_to_end_ms"]["p99"] < 1000
+    assert (outcome.exit_code, outcome.data["limits"][0]["measured"]) == (MISSED, None)
+    (warning,) = warnings(outcome)
+    assert re.fullmatch(r"Warning: The producer was blocked for 4\.\d s, which the end-to-end latency .*", warning)
+
+
+def test_a_mixed_run_that_falls_behind_its_schedule_meets_its_limit_with_fast_records():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.nodes.network.delay_range = (0.06, 0.06)
+        outcome = cluster.kcli(f"perf mixed orders --num-records 200 --throughput 2000000 --max-p99 2s {SMALL_BUFFER}")
+    assert outcome.data["corrected_latency_ms"]["p99"] > 2000
+    assert (outcome.exit_code, warnings(outcome)) == (0, [])
+
+
+# --- a fault at a drawn moment
+
+RUN_S = 6
+LIMIT_S = 2
+RATE = 80
+SLACK_S = 0.5 + 4 * TICK_S  # a fetch may wait for 500 ms before it is overdue
+PRODUCE = f"orders --record-size 100 --max-p99 {LIMIT_S}s -X delivery.timeout.ms=8000 -X request.timeout.ms=4000"
+PACED = f"{PRODUCE} --duration {RUN_S}s --throughput {RATE} --min-rate {0.8 * RATE}"
+
+
+def draw_fault(cluster, rng, latest_s):
+    """Pause, disconnect or kill a broker. Return it, and the times at which this begins and ends."""
+    broker = rng.choice([1, 2])
+    begin_s = rng.uniform(0.05, latest_s)
+    duration_s = rng.choice([rng.uniform(0.1, LIMIT_S), rng.uniform(LIMIT_S + 1, RUN_S), 4 * RUN_S])
+    kind = rng.choice(["pause", "disconnect", "kill"])
+    if kind == "kill":
+        cluster.at(begin_s, cluster.nodes.crash, broker)
+        cluster.at(begin_s + duration_s, cluster.nodes.launch, broker)
+    else:
+        cluster.at(begin_s, cluster.cut, broker, "*" if kind == "pause" else CLIENT)
+        cluster.at(begin_s + duration_s, cluster.mend)
+    return broker, cluster.start_s + begin_s, cluster.start_s + begin_s + duration_s
+
+
+def met_limits(result):
+    return {check["option"] for check in result["limits"] if check["met"]}
+
+
+def late_share(latencies_s):
+    return sum(latency_s > LIMIT_S + SLACK_S for latency_s in latencies_s) / len(latencies_s)
+
+
+@pytest.mark.parametrize("seed", seeds(1, thorough=20))
+@pytest.mark.parametrize(
+    "line",
+    [
+        pytest.param(f"perf produce {PACED}", id="paced produce"),
+        pytest.param(
+            f"perf mixed {PACED} -X batch.size=200 -X buffer.memory=200", id="paced mixed", marks=pytest.mark.long
+        ),
+        pytest.param(f"perf produce {PRODUCE} --num-records 2000 --min-rate 500", id="unpaced produce"),
+        pytest.param(
+            f"perf sweep {PRODUCE} --num-records 2000 --min-rate 500 --acks all --batch-sizes 4000 --compressions none",
+            id="sweep",
+        ),
+        pytest.param(f"e2e-latency orders --num-records 30 --max-p99 {LIMIT_S}s --min-rate 8", id="e2e-latency"),
+    ],
+)
+def test_the_gates_of_a_producer_agree_with_the_stored_records(line, seed):
+    rng = Random(f"{line} {seed}")
+    is_paced = "--throughput" in line
+    with benchmark_cluster(((1, 2),), seed) as cluster:
+        if not is_paced:  # the run has to last until the fault
+            cluster.nodes.network.delay_range = (0.005, 0.01)
+        draw_fault(cluster, rng, latest_s=RUN_S / 2 if is_paced else 0.5)
+        outcome = cluster.kcli(line)
+    stored = cluster.stored
+    for result in outcome.data.get("runs", [outcome.data]):
+        assert result["records"] <= len(stored)
+        if outcome.exit_code == 0:
+            assert (result["records"], met_limits(result)) == (len(stored), {"max-p99", "min-rate"})
+        if outcome.exit_code in (0, MISSED) and "max-p99" in met_limits(result):
+            due_s = [
+                stored[0].created_s + index / RATE if is_paced else record.created_s
+                for index, record in enumerate(stored)
+            ]
+            assert late_share([record.stored_s - time_s for record, time_s in zip(stored, due_s, strict=True)]) <= 0.01
+        if outcome.exit_code in (0, MISSED) and "min-rate" in met_limits(result):
+            assert len(stored) / (stored[-1].stored_s - TICK_S - stored[0].created_s) >= result["limits"][1]["limit"]
+
+
+@pytest.mark.parametrize("seed", seeds(1, thorough=20))
+@pytest.mark.parametrize("is_shared", [False, True], ids=["consume", "share-consumer-perf-test"])
+def test_the_gates_of_a_consumer_agree_with_the_stored_records(is_shared, seed):
+    rng = Random(f"{is_shared} {seed}")
+    min_rate = 1.5 * APPLICATION_RATE
+    gates = f"--max-p99 {LIMIT_S}s --min-rate {min_rate}"
+    with benchmark_cluster(TWO_PARTITIONS, seed) as cluster:
+        if is_shared:
+            earliest = ConfigChange("share.auto.offset.reset", "earliest")
+            cluster.admin.incremental_alter_configs({ConfigResource("group", "perf-share-consumer"): [earliest]})
+        for partition in (0, 1):
+            cluster.start_application(partition, since_s=0.1)
+        broker, begin_s, end_s = draw_fault(cluster, rng, latest_s=RUN_S / 2)
+        called_s = cluster.loop.time()
+        outcome = cluster.kcli(
+            f"share-consumer-perf-test orders --num-records {RUN_S * APPLICATION_RATE} --timeout 4000 {gates}"
+            if is_shared
+            else f"{CONSUME} --duration {RUN_S}s --latency {gates}"
+        )
+    result = outcome.data
+    start_s = called_s if is_shared else (result["started_ms"] - BIRTH_MS) / 1000
+    run_end_s = start_s + (result["elapsed_ms"] + result.get("idle_ms", 0)) / 1000
+    stored = [record for record in cluster.stored if record.created_s < run_end_s]
+    # The earliest time at which the consumer can have read each record
+    read_s = [
+        end_s if record.partition + 1 == broker and begin_s < record.created_s < end_s else record.created_s
+        for record in stored
+    ]
+    readable = sum(time_s < run_end_s for time_s in read_s)
+    assert result["records"] <= readable
+    if outcome.exit_code == 0:
+        assert met_limits(result) == {"max-p99", "min-rate"}
+    if outcome.exit_code in (0, MISSED) and "min-rate" in met_limits(result):
+        assert readable / (min(max(read_s), run_end_s) - stored[0].created_s - SLACK_S) >= min_rate
+    if "max-p99" in met_limits(result) and not is_shared:  # its latency is that of a poll, and not of a record
+        waits_s = [min(time_s, run_end_s) - record.created_s for record, time_s in zip(stored, read_s, strict=True)]
+        assert late_share(waits_s) <= 0.01
