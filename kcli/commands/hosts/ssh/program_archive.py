@@ -110,7 +110,7 @@ def programs_for(platforms: Iterator[str] | Sequence[str]) -> dict[str, Program]
 
 
 def _installed_files(packages: Sequence[metadata.Distribution]) -> Iterator[tuple[str, str]]:
-    """The files of packages that are installed here: path in the archive, path here."""
+    """Yield the files of these installed packages, each as its name in the archive and its path on this machine."""
     for package in packages:
         for path in package.files or ():
             if EXCLUDED.isdisjoint(path.parts) and path.suffix != ".pyc":
