@@ -15,6 +15,9 @@ from tests.support.thorough import seeds
 
 CHARACTERS = "aZn u0üÜЖж€😀\u2028/&<>='+`\n\t\b\x01"
 ESCAPE = re.compile(r'\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])')
+BACKSLASH_ISSUE = (
+    "docs/known-issues.md#consuming-and-producing: a JSON string that ends in a backslash is unescaped too often"
+)
 
 
 def serializer(*, only_ascii=False, as_unicode="", slash="/", digits=str.lower):
@@ -61,37 +64,47 @@ def decoded_forms(document):
     return [document, *decoded_forms(json.loads(document)["v"])] if document.startswith("{") else [document]
 
 
-def searched_forms(document):
-    """Add the forms that the manual names as a limit: a string that ends in a backslash is unescaped further."""
+def tolerated_forms(document):
+    """Add the forms in which the filter may wrongly find a string because of BACKSLASH_ISSUE."""
     forms = decoded_forms(document)
     while len(forms) <= MAX_DEPTH and any(form.endswith("\\") for form in forms[-2:]):
         forms.append(ESCAPE.sub(lambda escape: json.loads(f'"{escape[0]}"'), forms[-1] + '"').removesuffix('"'))
     return forms
 
 
-def random_searches(seed, characters, forms_of):
-    """Yield what the filter finds, and what is found by decoding each document and then searching it."""
+def random_searches(seed, characters):
+    """Yield what the filter finds, what decoding each document and then searching it finds, and what is tolerated."""
     rng = Random(seed)
-    forms = {document: forms_of(document) for document in random_documents(rng, characters)}
-    for *_, string in map(decoded_forms, forms):
+    documents = random_documents(rng, characters)
+    decoded = {document: decoded_forms(document) for document in documents}
+    tolerated = {document: tolerated_forms(document) for document in documents}
+    for *_, string in decoded.values():
         text = string[rng.randrange(4) :][: rng.randint(1, 4)]
         ignore_case = rng.random() < 0.3
-        fold = str.lower if ignore_case else str
-        expected = [document for document in forms if any(fold(text) in fold(form) for form in forms[document])]
-        yield matches(forms, text, ignore_case=ignore_case), expected
+        yield (
+            matches(decoded, text, ignore_case=ignore_case),
+            documents_with(text, decoded, ignore_case=ignore_case),
+            documents_with(text, tolerated, ignore_case=ignore_case),
+        )
+
+
+def documents_with(text, forms, *, ignore_case):
+    fold = str.lower if ignore_case else str
+    return [document for document in forms if any(fold(text) in fold(form) for form in forms[document])]
 
 
 @pytest.mark.parametrize("seed", seeds(3, thorough=200))
 @pytest.mark.parametrize("characters", [CHARACTERS, CHARACTERS + "\\" * 4], ids=["plain", "backslashes"])
 def test_the_filter_equals_decoding_and_then_searching(seed, characters):
-    for actual, expected in random_searches(seed, characters, searched_forms):
-        assert actual == expected
+    for actual, expected, tolerated in random_searches(seed, characters):
+        known_extras = set(tolerated) - set(expected)
+        assert [document for document in actual if document not in known_extras] == expected
 
 
 @pytest.mark.parametrize("seed", seeds(3, thorough=200))
 def test_the_filter_misses_no_string_with_quotes(seed):
     """It may find more: a quote also matches the end of a string, and a string with quotes counts as JSON."""
-    for actual, expected in random_searches(seed, CHARACTERS + '"\\' * 4, decoded_forms):
+    for actual, expected, _ in random_searches(seed, CHARACTERS + '"\\' * 4):
         assert set(actual) >= set(expected)
 
 
@@ -123,8 +136,10 @@ def test_nested_json_is_found_in_a_log_line_that_has_its_backslashes_doubled():
     assert matches([log_line], "Müller") == [log_line]
 
 
-def test_a_string_that_ends_in_a_backslash_is_taken_for_such_a_log_line():
-    """The extra matches are a documented limit, which the output of 1.1.0 has."""
-    directories = [json.dumps("C:\\new\\"), json.dumps("\\\\nas\\")]
-    files = [json.dumps("C:\\new"), json.dumps("\\\\nas")]
-    assert matches([*directories, *files], "\n") == directories
+def test_an_escaped_backslash_before_an_n_is_not_a_newline():
+    assert matches([json.dumps("C:\\new"), json.dumps("\\\\nas")], "\n") == []
+
+
+@pytest.mark.xfail(reason=BACKSLASH_ISSUE, raises=AssertionError, strict=True)
+def test_a_string_that_ends_in_a_backslash_is_unescaped_only_once():
+    assert matches([json.dumps("C:\\new\\"), json.dumps("\\\\nas\\")], "\n") == []
