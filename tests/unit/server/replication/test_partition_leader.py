@@ -1,13 +1,16 @@
 """The leader's core: which replicas are in sync, how much is committed."""
 
+from random import Random
 from typing import Any
 
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli_protocol.ids import LeaderEpoch, NodeId
 from kcli_server.replication.fetch_sessions import FetchSession
 from kcli_server.replication.partition_leader import HwAdvanced, PartitionLeader, ProposeIsr
+from tests.support.thorough import seeds
 
 ONE, TWO, THREE, FOUR = map(NodeId, (1, 2, 3, 4))
 
@@ -192,3 +195,39 @@ def test_hw_is_the_largest_offset_that_every_isr_member_has_reached(steps: list[
             p.fetched(step, ends[step], now_ms=1)
         hw = max(hw, min(p.leo, *ends.values()))
         assert p.hw == hw
+
+
+@pytest.mark.parametrize("seed", seeds(10, thorough=500))
+def test_the_hw_never_passes_a_member_of_the_committed_isr(seed: int) -> None:
+    """The controller may elect any member. It commits a proposal at any time, and the leader learns of that later."""
+    rng = Random(seed)
+    replicas = (ONE, TWO, THREE, FOUR)
+    partition = leader({*replicas}, replicas, min_isr=rng.randint(1, 2))
+    log_ends = dict.fromkeys(replicas, 0)
+    committed_isr, proposal = partition.isr, None
+    now_ms = 0
+    for _ in range(500):
+        now_ms += rng.randrange(30)
+        effects: tuple[HwAdvanced | ProposeIsr, ...] = ()
+        match rng.choice(["append", "fetch", "fetch", "tick", "commit", "respond"]):
+            case "append":
+                log_ends[ONE] += rng.randint(1, 5)
+                effects = partition.appended(log_ends[ONE])
+            case "fetch":
+                follower = rng.choice(replicas[1:])
+                log_ends[follower] = rng.choice([log_ends[ONE], rng.randint(log_ends[follower], log_ends[ONE])])
+                effects = partition.fetched(follower, log_ends[follower], now_ms)
+            case "tick":
+                effects = partition.ticked(now_ms)
+            case "commit" if proposal:
+                partition.proposal_sent()
+                committed_isr = proposal
+            case "respond" if proposal:
+                if committed_isr == proposal:
+                    effects = partition.registered(replicas, proposal, partition.partition_epoch + 1, now_ms)
+                else:
+                    effects = partition.proposal_rejected()
+                proposal = None
+        proposal = next((effect.isr for effect in effects if isinstance(effect, ProposeIsr)), proposal)
+        assert partition.hw <= min(log_ends[replica] for replica in committed_isr)
+    assert partition.hw > 0

@@ -1,5 +1,6 @@
 """A deletion that is retried spares a topic that somebody has recreated since the first attempt."""
 
+from itertools import permutations
 from typing import Any
 from uuid import UUID
 
@@ -15,6 +16,7 @@ from tests.support.fake_brokers.scripted_admin import ID, TEXT_ID, admin
 NEW_ID = UUID(int=999)
 NO_ID = UUID(int=0)
 IDS = {"orders": TEXT_ID, "refunds": TEXT_ID}
+TOPIC_ORDERS = [*permutations(["orders", "payments", "refunds"])]
 
 
 class Cluster:
@@ -29,7 +31,7 @@ class Cluster:
         )
 
     def _metadata(self, request: Any) -> Any:
-        ids = {"orders": self._later_id if self.deletions else ID, "refunds": ID}
+        ids = {"orders": self._later_id if self.deletions else ID, "refunds": ID, "payments": ID}
         partitions = [metadata.MetadataResponsePartition(leader_id=1)]
         topics = [
             metadata.MetadataResponseTopic(name=topic.name, topic_id=ids[topic.name], partitions=partitions)
@@ -80,3 +82,25 @@ def test_only_the_records_of_the_topic_that_still_has_its_id_are_deleted_again(e
     codes = {partition.topic: failure.code for partition, failure in broker_errors(results).items()}
     assert codes == {"orders": ErrorCode.UNKNOWN_TOPIC_ID}
     assert cluster.deletions == [["orders", "refunds"], ["refunds"]]
+
+
+@pytest.mark.parametrize("names", TOPIC_ORDERS, ids="-".join)
+def test_a_retry_spares_the_recreated_topic_in_any_order_of_the_topics(names: tuple[str, ...]) -> None:
+    cluster = Cluster(NEW_ID)
+    with cluster.broker as broker, admin(broker) as kafka:
+        assert kafka.delete_topics(names, ids=dict.fromkeys(names, TEXT_ID)) == dict.fromkeys(names)
+    assert [*map(sorted, cluster.deletions)] == [sorted(names), ["payments", "refunds"]]
+
+
+@pytest.mark.parametrize("error", [None, ErrorCode.REQUEST_TIMED_OUT])
+@pytest.mark.parametrize("names", TOPIC_ORDERS, ids="-".join)
+def test_a_retry_spares_its_records_in_any_order_of_the_topics(names: tuple[str, ...], error: int | None) -> None:
+    cluster = Cluster(NEW_ID, error)
+    with cluster.broker as broker, admin(broker) as kafka:
+        results = kafka.delete_records(
+            {TopicPartition(name, 0): 5 for name in names}, ids=dict.fromkeys(names, TEXT_ID)
+        )
+    codes = {partition.topic: failure.code for partition, failure in broker_errors(results).items()}
+    assert codes == {"orders": ErrorCode.UNKNOWN_TOPIC_ID}
+    assert results["payments", 0] == results["refunds", 0] == 5
+    assert [*map(sorted, cluster.deletions)] == [sorted(names), ["payments", "refunds"]]
