@@ -4,6 +4,7 @@ See tests/campaigns/chaos/copying.py for kills.
 """
 
 import json
+import time
 from contextlib import closing
 
 import confluent_kafka
@@ -13,11 +14,15 @@ import pytest
 from kcli.commands.copy import copier
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
+from tests.support.running.shell import Shell
 from tests.support.servers.broker import Broker
 from tests.support.servers.secured import Secured
 from tests.support.workloads.clients import consume, create_topic, librdkafka_admin, produce
+from tests.support.workloads.keyed_application import KeyedApplication, advised_commands
 
 VALUES = [b"value-%03d" % number for number in range(100)]
+KEYS = [b"key-%d" % number for number in range(90)]
+HOUR_MS = 3_600_000
 
 
 @pytest.fixture
@@ -217,3 +222,97 @@ def test_a_list_of_partitions_resumes_the_copy_of_repeated_options(broker, calls
     assert [len(contents(broker, f"copy-{source}", partition)) for partition in range(3)] == [2, 0, 2]
     journal = b"".join(path.read_bytes() for path in tmp_path.rglob("*") if path.is_file())
     assert b'"partition":[2,0]' in journal.replace(b" ", b"")
+
+
+def hours_ago(hours: int) -> int:
+    return int(time.time() * 1000) - hours * HOUR_MS
+
+
+def fill_table(broker, topic: str, counts: tuple[int, int], partitioner: str = "murmur2_random") -> None:
+    """Create a topic whose keys get an old value with the first partition count, and a new one with the second."""
+    create_topic(broker.bootstrap, topic, counts[0], cleanup_policy="compact")
+    application = KeyedApplication(broker.bootstrap, topic, partitioner)
+    application.put(KEYS, b"old", timestamp=hours_ago(2))
+    if counts[1] > counts[0]:
+        application.grow(counts[1])
+    application.put(KEYS, b"new")
+
+
+@pytest.mark.parametrize(
+    ("counts", "target_count", "partitioner", "options"),
+    [
+        ((3, 3), 2, "murmur2_random", ""),
+        ((2, 3), 1, "murmur2_random", ""),
+        pytest.param((3, 3), 3, "consistent_random", "", marks=pytest.mark.long),
+        pytest.param((3, 3), 5, "murmur2_random", "--no-verify", marks=pytest.mark.long),
+        pytest.param((3, 3), 2, "consistent_random", "-X partitioner=consistent_random", marks=pytest.mark.long),
+        pytest.param((2, 3), 2, "fnv1a_random", "-X partitioner=fnv1a_random", marks=pytest.mark.long),
+        pytest.param((2, 6), 2, "murmur2_random", "--since -1h", marks=pytest.mark.long),
+        pytest.param((3, 3), 3, "murmur2_random", "--grep new", marks=pytest.mark.long),
+    ],
+)
+def test_an_application_continues_on_a_copy_unless_it_has_warned(
+    broker, copy, counts, target_count, partitioner, options
+) -> None:
+    target = create_topic(broker.bootstrap, partitions=target_count, cleanup_policy="compact")
+    fill_table(broker, source := f"{target}-source", counts, partitioner)
+    warnings = copy(f"{source} --to-topic {target} {options}")["warnings"]
+    wrong_keys = KeyedApplication(broker.bootstrap, target, partitioner).wrong_keys_after_changes(KEYS, b"new")
+    has_warned = any("an old value comes last" in warning for warning in warnings)
+    assert has_warned == (counts[0] < counts[1] and "--since" not in options)
+    assert has_warned or not wrong_keys
+
+
+def test_the_guide_keeps_the_order_of_keys_in_a_topic_that_has_grown(broker, copy, tmp_path) -> None:
+    fill_table(broker, "quotes", (2, 6))
+    direct_target = create_topic(broker.bootstrap, partitions=2)
+    _, warning = copy(f"quotes --to-topic {direct_target} --dry-run")["warnings"]
+    shell = Shell(tmp_path)
+    shell.environment["KCLI_BOOTSTRAP_SERVER"] = broker.bootstrap
+    assert "an old value" not in shell.output(f"set -e\n{advised_commands(warning)}")
+    assert KeyedApplication(broker.bootstrap, "latest-quotes").wrong_keys_after_changes(KEYS, b"new") == set()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("growth", [0, 300])
+def test_an_earlier_copy_is_recognized_if_the_last_timestamp_is_out_of_order(broker, copy, kcli, growth) -> None:
+    source = create_topic(broker.bootstrap)
+    produce(broker.bootstrap, source, VALUES * 2)
+    produce(broker.bootstrap, source, [b"late"], timestamp=hours_ago(1))
+    copy(f"{source} --to-prefix copy- --create")
+    produce(broker.bootstrap, source, [b"later"] * growth)
+    _, err, code = kcli(f"copy {source} --to-prefix copy- --partition 0")
+    assert (code, err.startswith(f"copy-{source} ends with a record that would be copied")) == (1, True)
+
+
+def test_a_fixed_since_reports_records_that_were_deleted_between_two_runs(broker, copy) -> None:
+    """The first run fetches beyond the end of its range, as it does in a busy topic."""
+    source = create_topic(broker.bootstrap)
+    produce(broker.bootstrap, source, VALUES, timestamp=hours_ago(2))
+    produce(broker.bootstrap, source, VALUES)
+    line = f"{source} --to-prefix copy- --create --since 2020-01-01T00:00 --until -1h"
+    assert copy(line)["result"]["records"] == 100
+    produce(broker.bootstrap, source, VALUES, timestamp=hours_ago(2))
+    delete_records(broker, source, 200)
+    (deleted,) = copy(line, exit_code=1)["result"]["deleted"]
+    assert (deleted["startOffset"], deleted["endOffset"]) == (100, 200)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("since", "until", "first_age", "later_age"),
+    [("-3h", None, 0, 4), (3, None, 4, 4), (3, 1, 2, 0)],
+    ids=["moving start", "start not reached", "after the end"],
+)
+def test_deleted_records_that_were_never_selected_are_not_reported(
+    broker, copy, since, until, first_age, later_age
+) -> None:
+    source = create_topic(broker.bootstrap)
+    produce(broker.bootstrap, source, [b"first"], timestamp=hours_ago(first_age))
+    line = f"{source} --to-prefix copy- --create --since {since if isinstance(since, str) else hours_ago(since)}"
+    line += f" --until {hours_ago(until)}" if until else ""
+    copy(line)
+    produce(broker.bootstrap, source, VALUES, timestamp=hours_ago(later_age))
+    produce(broker.bootstrap, source, [b"last"])
+    delete_records(broker, source, 50)
+    assert copy(line)["result"]["deleted"] == []

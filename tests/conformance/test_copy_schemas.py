@@ -1,6 +1,7 @@
 """kcli copy between two clusters with separate schema registries."""
 
 import json
+import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
@@ -13,9 +14,11 @@ from kcli.records.serialization import VALUE, framing
 from kcli.records.serialization.decoder import RecordDecoder
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
+from tests.support.running.shell import Shell
 from tests.support.servers.broker import Broker
-from tests.support.waiting import free_port
+from tests.support.waiting import free_port, until
 from tests.support.workloads.clients import consume, create_topic, produce
+from tests.support.workloads.keyed_application import KeyedApplication, advised_commands
 
 
 class Side(NamedTuple):
@@ -44,7 +47,7 @@ def avro(name: str, *references: Reference, **fields: str) -> Schema:
 
 def started(directory) -> Iterator[Side]:
     address = f"127.0.0.1:{free_port()}"
-    with Broker(directory, {"schema.registry.listener": address}) as node:
+    with Broker(directory, {"schema.registry.listener": address, "log.cleaner.backoff.ms": "200"}) as node:
         yield Side(node.bootstrap, RegistryClient({"schema.registry.url": f"http://{address}"}))
 
 
@@ -146,3 +149,145 @@ def test_copy_in_one_registry_needs_new_schema_ids_only_for_a_non_default_contex
     assert "which is a different schema" in copy(f"{in_context} --to-prefix backup.", 1, to=source)
     copy(f"{in_context} --to-prefix backup. --schemas", to=source)
     assert source.decoded(f"backup.{in_context}") == [(None, {"cents5": 1})]
+
+
+def test_a_copy_without_schemas_succeeds_if_the_ids_mean_the_same_in_both_registries(source, target, copy) -> None:
+    topic, schema = create_topic(source.bootstrap), avro("Same", count="int")
+    for side in (source, target):
+        side.registry.set_mode("IMPORT", f"{topic}-value")
+        assert side.registry.mode(f"{topic}-value") == "IMPORT"
+        side.registry.request(
+            "POST", f"/subjects/{topic}-value/versions", schema.to_json() | {"id": 5000, "version": 1}
+        )
+    produce(source.bootstrap, topic, [framing.prefix(5000) + b"\x06", b"text"])
+    assert copy(topic)["warnings"] == []
+    assert target.decoded(topic) == [(None, {"count": 3}), (None, b"text")]
+
+
+def test_a_copy_that_needs_the_source_registry_fails_without_it(source, target, copy) -> None:
+    topic = create_topic(source.bootstrap)
+    schema_id = source.registry.register(f"{topic}-value", avro("Unreachable", count="int"))
+    produce(source.bootstrap, topic, [framing.prefix(schema_id) + b"\x54"])
+    address = f"127.0.0.1:{free_port()}"
+    error = copy(f"{topic} --grep 42 --schemas --command-property schema.registry.url=http://{address}", 1)
+    assert address in error
+    assert f"{topic}-value" not in target.registry.subjects()
+
+
+def account_keys(side: Side, topic: str, name: str = "Account") -> list[bytes]:
+    """Return the keys as an application of this cluster serializes them."""
+    schema_id = side.registry.register(f"{topic}-key", avro(name, number="int"))
+    return [framing.prefix(schema_id) + bytes([2 * number]) for number in range(60)]
+
+
+def has_key_warning(data: dict) -> bool:
+    return any("another schema ID" in warning for warning in data["warnings"])
+
+
+@pytest.mark.parametrize(
+    ("counts", "is_same_registry", "is_harmed"),
+    [
+        ((3, 3), False, True),
+        pytest.param((3, 4), False, False, marks=pytest.mark.long),
+        pytest.param((1, 1), False, False, marks=pytest.mark.long),
+        pytest.param((3, 3), True, False, marks=pytest.mark.long),
+    ],
+)
+def test_an_application_continues_on_keys_with_schemas_unless_the_copy_has_warned(
+    source, target, copy, counts, is_same_registry, is_harmed
+) -> None:
+    side = source if is_same_registry else target
+    topic = create_topic(source.bootstrap, partitions=counts[0])
+    copied = create_topic(side.bootstrap, partitions=counts[1])
+    KeyedApplication(source.bootstrap, topic).put(account_keys(source, topic), b"open")
+    reports = [copy(f"{topic} --to-topic {copied} --schemas {option}", to=side) for option in ("--dry-run", "")]
+    wrong_keys = KeyedApplication(side.bootstrap, copied).wrong_keys_after_changes(account_keys(side, copied), b"open")
+    assert [*map(has_key_warning, reports), bool(wrong_keys)] == [is_harmed] * 3
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("keeps_id", [True, False])
+def test_a_free_key_id_is_doubtful_in_a_dry_run_and_settled_before_the_first_record(calls, tmp_path, keeps_id) -> None:
+    for old in started(tmp_path / "old"):
+        for new in started(tmp_path / "new"):
+            if not keeps_id:
+                old.registry.register("other-value", Schema(AVRO, '"boolean"'))
+            create_topic(old.bootstrap, "accounts", partitions=3)
+            KeyedApplication(old.bootstrap, "accounts").put(account_keys(old, "accounts"), b"open")
+            line = f"copy accounts --create --schemas -b {old.bootstrap} --to-bootstrap-server {new.bootstrap}"
+            assert b"may get another schema ID" in calls.kcli([*line.split(), "--dry-run"], b"", tmp_path).stdout
+            result = calls.kcli(line.split(), b"", tmp_path)
+            assert (result.returncode, result.stderr.count(b"get another schema ID")) == (0, 0 if keeps_id else 1)
+
+
+def test_the_guide_moves_keys_whose_schema_id_changes(source, target, copy, tmp_path) -> None:
+    create_topic(source.bootstrap, "accounts", partitions=6, cleanup_policy="compact")
+    application = KeyedApplication(source.bootstrap, "accounts")
+    # The application's history is older than the default retention.
+    application.put(account_keys(source, "accounts"), b"new", timestamp=1000)
+    application.put(account_keys(source, "accounts"), b"open")
+    (warning,) = copy("accounts --schemas --dry-run")["warnings"]
+    shell = Shell(tmp_path)
+    for name, side in (("old", source), ("new", target)):
+        shell.output(f"kcli context set {name} --bootstrap-server {side.bootstrap}")
+    output = shell.output(f"set -e\n{advised_commands(warning)}")
+    assert [text for text in ("another schema ID", "an old value", "will soon delete") if text in output] == []
+    keys = account_keys(target, "accounts")
+    assert KeyedApplication(target.bootstrap, "accounts").wrong_keys_after_changes(keys, b"open") == set()
+
+
+@pytest.mark.parametrize(
+    ("option", "target_count"),
+    [
+        ("--schemas", 2),
+        pytest.param("--schemas", 3, marks=pytest.mark.long),
+        pytest.param("--keep-schema-ids", 2, marks=pytest.mark.long),
+    ],
+)
+def test_an_earlier_copy_of_an_untidy_log_is_recognized(source, target, copy, option, target_count) -> None:
+    """Each partition is compacted, and ends with an old timestamp and an aborted transaction."""
+    cleaning = {"cleanup_policy": "compact", "segment_ms": "1", "min_cleanable_dirty_ratio": "0.01"}
+    topic = create_topic(source.bootstrap, partitions=2, **cleaning)
+    create_topic(target.bootstrap, topic, partitions=target_count)
+    application = KeyedApplication(source.bootstrap, topic)
+    keys = account_keys(source, topic)
+    prefix = framing.prefix(source.registry.register(f"{topic}-value", avro("Balance", cents="int")))
+    now_ms = int(time.time() * 1000)
+    for age_ms, changed_keys in ((3000, keys), (2000, keys[10:]), (1000, keys[50:]), (60_000, keys[40:])):
+        application.put(changed_keys, prefix + b"\2", timestamp=now_ms - age_ms)
+    application.send([{"key": key, "value": prefix + b"\4"} for key in keys], "abort")
+    until(lambda: len(application.records()) < 140, 30, "compaction")
+    copy(f"{topic} {option}")
+    # With another selection, the journal of the first copy does not apply.
+    assert copy(f"{topic} {option} --partition 0,1", 1).startswith(f"{topic} ends with a record that would be copied")
+
+
+@pytest.mark.long
+def test_a_copy_with_another_filter_needs_no_confirmation(source, target, copy) -> None:
+    topic = create_topic(source.bootstrap)
+    prefix = framing.prefix(source.registry.register(f"{topic}-value", avro("Trip", fare="int")))
+    KeyedApplication(source.bootstrap, topic).put([b"ann", b"bob"] * 5, prefix + b"\2")
+    assert [copy(f"{topic} --schemas --key {key}")["result"]["records"] for key in ("ann", "bob")] == [5, 5]
+
+
+def produce_two_versions(source: Side) -> str:
+    topic = create_topic(source.bootstrap)
+    for fields in ({"fare": "int"}, {"fare": "int", "tip": "int"}):
+        prefix = framing.prefix(source.registry.register(f"{topic}-value", avro("Trip", **fields)))
+        produce(source.bootstrap, topic, [prefix + b"\2" * len(fields)])
+    return topic
+
+
+def test_copy_warns_if_an_older_schema_becomes_the_latest(source, target, copy) -> None:
+    topic = produce_two_versions(source)
+    assert copy(f"{topic} --schemas --from-offset 1")["warnings"] == []
+    (warning,) = copy(f"{topic} --schemas --until-offset 1")["warnings"]
+    assert warning.startswith(f"Version 1 of the source's schema becomes the latest version of {topic}-value ")
+    assert "tip" not in target.registry.version(f"{topic}-value").schema.text
+
+
+@pytest.mark.long
+def test_a_schema_that_evolves_between_copies_causes_no_warning(source, target, copy) -> None:
+    topic = produce_two_versions(source)
+    for selection in ("--until-offset 1", "--from-offset 1", "--from-offset 0 --until-offset 1 --yes"):
+        assert copy(f"{topic} --schemas {selection}")["warnings"] == []

@@ -4,13 +4,15 @@ import json
 import random
 from pathlib import Path
 
+import confluent_kafka
 import pytest
 
 from kcli.client.connection import Connection
 from kcli.records.ranges.source import RangeSource
 from tests.support.project.schemas import validate
 from tests.support.servers.nodes import HOST, OPEN_WITH_ACLS
-from tests.support.workloads.clients import consume, create_topic, produce
+from tests.support.workloads.clients import consume, create_topic, librdkafka_admin, produce
+from tests.support.workloads.keyed_application import KeyedApplication
 
 SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/dead-letters.schema.json").read_text())
 NOISE = random.Random(0).randbytes(2000)
@@ -148,3 +150,68 @@ def test_dead_letters_can_be_selected_by_offset_key_or_text(broker, kcli) -> Non
     kcli(f"dead-letters {dlq} replay --key ann")
     kcli(f"dead-letters replay {dlq} --grep needle")
     assert values(broker, origin) == [b"a", b"c", b"e", b"needle"]
+
+
+def spring(origin: str, offset: int) -> list[tuple[str, bytes]]:
+    facts = {"topic": origin.encode(), "partition": bytes(4), "offset": offset.to_bytes(8)}
+    return [(f"kafka_dlt-original-{name}", value) for name, value in facts.items()]
+
+
+def records_of(**values_by_key: str) -> list[dict]:
+    return [{"key": key, "value": value} for key, value in values_by_key.items()]
+
+
+def test_replay_counts_committed_and_open_updates_but_no_aborted_ones(broker, kcli) -> None:
+    origin, dlq = create_topic(broker.bootstrap, cleanup_policy="compact"), create_topic(broker.bootstrap)
+    application = KeyedApplication(broker.bootstrap, origin)
+    application.send(records_of(same="1", updated="1", pending="1", behind="1") + records_of(updated="2"), "commit")
+    application.send(records_of(same="2", updated="1", aborted="1", unplaced="1"), "abort")
+    producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap, "transactional.id": dlq})
+    producer.init_transactions(30)
+    producer.begin_transaction()
+    producer.produce(origin, "2", key="pending")
+    producer.flush(30)
+    application.send(records_of(behind="2"))
+    offsets = {"same": 0, "updated": 1, "pending": 2, "behind": 3, "aborted": 8}
+    dead_letters = [{"key": key, "value": "1", "headers": spring(origin, offset)} for key, offset in offsets.items()]
+    dead_letters.append({"key": "unplaced", "value": "1", "headers": {"source": origin}})
+    KeyedApplication(broker.bootstrap, dlq).send(dead_letters)
+    left = reasons(kcli(f"dead-letters replay {dlq} --origin-header source"))
+    producer.commit_transaction(30)
+    assert left == dict.fromkeys((1, 2, 3), "superseded")
+    assert [record.key() for record in application.records() if record.headers()] == [b"same", b"aborted", b"unplaced"]
+
+
+def test_a_gap_counts_only_in_the_partition_to_which_the_key_is_produced(broker, kcli) -> None:
+    """The dead letters have no partition. With two partitions, Java's hash sends "a" to 0, and "d" to 1."""
+    origin, dlq = create_topic(broker.bootstrap, cleanup_policy="compact,delete"), create_topic(broker.bootstrap)
+    application = KeyedApplication(broker.bootstrap, origin)
+    application.put([b"a", b"d"], b"1")
+    application.grow(2)
+    application.put([b"d"], None)
+    application.put([b"key-%d" % number for number in range(20)], b"1")
+    admin = librdkafka_admin(broker.bootstrap)
+    for deletion in admin.delete_records([confluent_kafka.TopicPartition(origin, 1, 1)]).values():
+        deletion.result(30)
+    KeyedApplication(broker.bootstrap, dlq).put([b"a", b"d"], b"1", headers={"source": origin})
+    assert reasons(kcli(f"dead-letters replay {dlq} --origin-header source")) == {1: "superseded"}
+
+
+def test_replay_does_not_silently_follow_inherited_headers(broker, calls, tmp_path) -> None:
+    orders, dlq = create_topic(broker.bootstrap), create_topic(broker.bootstrap)
+    produce(broker.bootstrap, orders, [b"order"], key=b"order-1")
+    KeyedApplication(broker.bootstrap, dlq).send(
+        {"key": key, "value": last_origin, "headers": spring(orders, 0) + spring(last_origin, 0)}
+        for key, last_origin in (
+            ("invoice-9", "invoices"),
+            ("invoice-9", f"{orders}-invoiced"),
+            ("order-1", f"{orders}-retry-0"),
+            ("order-1", f"{orders}-again"),
+            ("order-1", "second-chance"),
+        )
+    )
+    result = calls.kcli(f"dead-letters replay {dlq} --json -b {broker.bootstrap}".split(), b"", tmp_path)
+    assert (result.returncode, reasons(json.loads(result.stdout))) == (1, {0: "bad-origin", 1: "bad-origin"})
+    assert values(broker, orders)[1:] == [f"{orders}-retry-0".encode(), f"{orders}-again".encode(), b"second-chance"]
+    (warning,) = [line for line in result.stderr.decode().splitlines() if "retry topics" in line]
+    assert warning.startswith(f"Some records have {orders} as their first origin, and second-chance as their last.")

@@ -7,7 +7,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli.text.format_timestamps import format_utc, timestamp_notes
-from kcli.text.parse_timestamps import doubtful_number, doubtful_text, parse_end, parse_timestamp
+from kcli.text.parse_timestamps import doubtful_number, doubtful_text, is_fixed, parse_end, parse_timestamp
 from kcli.text.typed_timestamp import TypedTimestamp
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -166,3 +166,10 @@ def test_time_before_1970_is_clamped_to_zero_instead_of_becoming_a_negative_time
     assert timestamp_notes(text, timestamp, 0, 0) == (
         f"{text} is before 1970, where Kafka's timestamps begin. It counts as 1970-01-01.",
     )
+
+
+@pytest.mark.parametrize(
+    "text", ["2026-01-31", "2026-01-31 12:00+01:00", "1769860800000", "-1h", "2h ago", "09:00", "today", "now"]
+)
+def test_a_timestamp_is_fixed_if_it_does_not_depend_on_the_current_time(text: str) -> None:
+    assert is_fixed(text) == (parse_timestamp(text, NOW) == parse_timestamp(text, NOW + 10**9))

@@ -5,6 +5,7 @@ import pytest
 from kcli.client.model import Partition, Reassignment, Topic, TopicDescription, TopicListing
 from kcli.errors import Failure
 from kcli.topics.plan import selection as plan
+from tests.support.call_counts import counted_calls
 
 
 @pytest.mark.parametrize(
@@ -129,3 +130,17 @@ def test_literal_topic_name_selects_only_that_topic_and_a_regex_skips_internal_t
     topics = [TopicListing(name, "", False) for name in (OFFSETS, "a-b", "a.b", "c1", "c2")]
     choice = plan.choose_topics(expression, topics)
     assert [list(part) for part in (choice.names, choice.spared, choice.internal)] == [names, spared, internal]
+
+
+def test_choosing_topics_by_a_pattern_takes_linear_time() -> None:
+    class CountedName(str):
+        def __hash__(self) -> int:
+            return super().__hash__()
+
+    def hash_count(topic_count: int) -> int:
+        topics = [TopicListing(CountedName(f"test-{number}"), "", False) for number in range(topic_count)]
+        with counted_calls() as calls:
+            assert len(plan.choose_topics("test-.*", topics).names) == topic_count
+        return calls[CountedName.__hash__.__qualname__]
+
+    assert 0 < hash_count(200) <= 2 * hash_count(100)
