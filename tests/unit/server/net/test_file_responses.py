@@ -3,7 +3,7 @@
 import asyncio
 import ssl
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from struct import pack
 
@@ -99,6 +99,9 @@ def received(
         writer.close()
         server.registry.close_all()
         server.listening.close()
+        # With TLS, the client keeps its socket until it has seen the server's end, which may be a reset.
+        with suppress(ConnectionError, ssl.SSLError):
+            await writer.wait_closed()
         await asyncio.sleep(0)
         return got[4:], before
 

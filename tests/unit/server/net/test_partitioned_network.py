@@ -151,6 +151,8 @@ def test_network_partition_leaves_other_addresses_reachable() -> None:
 def test_partitioned_connection_with_too_much_unsent_data_is_closed() -> None:
     async def scene(world: World, port: int) -> None:
         caller = await world.cuts.dial(Caller, HOST, port)
+        caller.transport.write(b"accepted")
+        await caller.until(b"accepted")  # asyncio leaks a connection that it accepts while its server closes
         world.cut(port)
         caller.transport.write(bytes(MAX_HELD_BYTES))
         assert not caller.transport.is_closing()

@@ -35,6 +35,12 @@ class Skipping(asyncio.SelectorEventLoop):
 
 
 class Welcoming(asyncio.Protocol):
+    def __init__(self, on_lost: Callable[[], None] = lambda: None) -> None:
+        self._on_lost = on_lost
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._on_lost()
+
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         assert isinstance(transport, asyncio.Transport)
         transport.write(WELCOME)
@@ -64,13 +70,18 @@ def serve(directory: Path, main: Callable[[int, list[str]], Awaitable[None]]) ->
     )
 
     async def body() -> None:
-        server = TlsServer([socket.create_server((HOST, 0))], Welcoming, Tls(lambda: context, complaints.append))
+        is_lost = asyncio.Event()
+        listening = socket.create_server((HOST, 0))
+        server = TlsServer([listening], lambda: Welcoming(is_lost.set), Tls(lambda: context, complaints.append))
         try:
             await main(server.port, complaints)
             good = client(directory, certificate_authority.issue(OURS, "ann"))
             reader, writer = await asyncio.open_connection(HOST, server.port, ssl=good)
             assert await reader.read() == WELCOME
             writer.close()
+            # With TLS, each side keeps its socket until it has the other's close_notify. The loop must run that long.
+            await writer.wait_closed()
+            await is_lost.wait()
         finally:
             server.close()
 
