@@ -9,38 +9,67 @@ permissions:
   contents: read
 
 jobs:
-  campaign:
-    name: ${{ matrix.command }}
+  # All parts of `make release-check`, with new seeds. The job `windows` replaces the part that uses Wine.
+  release-check:
+    name: ${{ matrix.parts }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
-        command:
-          - make thorough TEST_SEED=${{ github.run_number }}
-          # Users get the newest releases of the libraries, not those of constraints.txt.
-          - make pytest CONSTRAINTS=
-          - make sim SEEDS=2000
-          - make moves
-          - make guard-mutants
-          - make last-release
-          - make chaos SECONDS=540
-          - make conformance
-          - make differential
-          - make kafka-releases
-          - make calibration
-          - make browser
-          - sudo make hosts
-          - sudo make containers
+        parts:
+          - lint docs demo macos portable browser
+          - tests
+          - last-release guard-mutants
+          - interrupted-changes
+          - degraded-cluster older-versions cluster-states slow-responses
+          - moves
+          - sim
+          - chaos
+          - conformance
+          - differential
+          - kafka-releases degraded-kafka
+          - calibration bench paced-producer
+          - hosts containers
     steps:
       # The updates from earlier releases check out their commits.
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
+      # The simulator's seeds are recorded with this version.
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.11"
       # Ubuntu forbids user namespaces. Without them, the commands of the manual would be skipped.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      # The runner has Java, Maven, Go, Node.js, Chrome and sshd.
-      - run: ${{ matrix.command }}
+      # The runner has Java, Maven, Go, Node.js, Chrome, PowerShell, pipx and sshd. Some tests run kcli as another user.
+      - name: Install what the tests would skip
+        run: |
+          sudo apt-get update
+          sudo apt-get install --yes zsh fish krb5-kdc krb5-admin-server krb5-user libkrb5-dev
+          pipx install uv
+          make .venv/bin/.installed PYTHON=python3.11
+          .venv/bin/pip install gssapi
+          chmod o+x "$HOME"
+      - run: >-
+          sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME"
+          make release-check PART='${{ matrix.parts }}' TEST_SEED=${{ github.run_number }}
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs of ${{ matrix.parts }}
+          path: build/release-check/*.log
+
+  # Users get the newest releases of the libraries, not those of constraints.txt.
+  newest-libraries:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: make pytest CONSTRAINTS=
 
   windows:
     runs-on: windows-2025

@@ -22,4 +22,4 @@ def test_parts_after_a_failed_one_still_run_and_the_summary_lists_all(tmp_path, 
         ("impossible", "skipped", "There is no Java here"),
         ("working", "passed", "no anomalies"),
     ]
-    assert advice.endswith("make smoke PART='broken'")
+    assert "To repeat: make smoke PART='broken'" in advice

@@ -1,0 +1,79 @@
+"""Runs the parts that have no pass for their present inputs, and remembers each new pass."""
+
+import re
+from collections.abc import Mapping
+from pathlib import Path
+
+from kcli.printing import print_result
+from tests.campaigns import smoke
+from tests.campaigns.release_check.inputs import change_times, fingerprint
+from tests.campaigns.release_check.parts import ReleasePart
+from tests.campaigns.smoke import FAILED, PASSED, SKIPPED, Result
+
+NOT_RUN = "not run"
+TIMEOUT_S = 90 * 60  # six times what a part should take on an idle machine
+INTERRUPTED_EXIT_CODE = 130
+
+
+class Runner:
+    def __init__(self, root: Path) -> None:
+        self._root = root
+        self._logs = root / "build" / "release-check"
+
+    def run(self, parts: Mapping[str, ReleasePart]) -> int:
+        """Run the parts in order, print a table, and return the exit code."""
+        results = {}
+        was_interrupted = False
+        try:
+            for number, (name, part) in enumerate(parts.items(), 1):
+                progress = f"[{number}/{len(parts)}] {name}"
+                if self._pass_file(part).exists():
+                    print_result(f"{progress}: passed earlier")
+                    continue
+                print_result(f"{progress}, about {part.minutes} min: {part.command}")
+                result = self._run_part(name, part)
+                results[name] = result
+                print_result(f"{progress}: {result.status}, {result.seconds:.0f} s, {result.note}")
+        except KeyboardInterrupt:
+            was_interrupted = True
+        missing = Result(NOT_RUN, 0, "interrupted" if was_interrupted else "an input has changed since it passed")
+        table = {name: self._final_result(part, results.get(name), missing) for name, part in parts.items()}
+        smoke.print_summary(table)
+        open_names = [name for name, result in table.items() if result.status != PASSED]
+        print_result(f"\n{len(table) - len(open_names)} of {len(table)} parts passed. The logs are in {self._logs}.")
+        if was_interrupted:
+            print_result("To continue, repeat the command.")
+            return INTERRUPTED_EXIT_CODE
+        if open_names:
+            print_result(f"To repeat the others: {smoke.make_command('release-check', open_names)}")
+        return 1 if open_names else 0
+
+    def _pass_file(self, part: ReleasePart) -> Path:
+        return self._logs / "passes" / fingerprint(self._root, part)
+
+    def _run_part(self, name: str, part: ReleasePart) -> Result:
+        times_before = change_times(self._root, part)
+        pass_file = self._pass_file(part)
+        result = smoke.run_part(name, smoke.Part(part.command, part.requirement), self._logs, TIMEOUT_S)
+        if result.status == FAILED:
+            return result
+        if result.status == SKIPPED:
+            return result._replace(status=NOT_RUN)
+        if skips := [
+            line for line in result.skips if not (part.expected_skips and re.search(part.expected_skips, line))
+        ]:
+            return result._replace(status=NOT_RUN, note=f"it passed only in part: {'; '.join(skips)}")
+        if (change_times(self._root, part), self._pass_file(part)) != (times_before, pass_file):
+            return result._replace(status=NOT_RUN, note="an input changed while it ran")
+        pass_file.parent.mkdir(exist_ok=True)
+        pass_file.write_text(f"earlier, in {result.seconds:.0f} s: {result.note}")
+        return result
+
+    def _final_result(self, part: ReleasePart, result: Result | None, missing: Result) -> Result:
+        """Count a pass only if it holds for the checkout as it is now."""
+        if result and result.status != PASSED:
+            return result
+        pass_file = self._pass_file(part)
+        if not pass_file.exists():
+            return missing
+        return result or Result(PASSED, 0, pass_file.read_text())

@@ -1,0 +1,148 @@
+"""`make release-check` remembers a pass only as long as it holds, and continues after an interruption."""
+
+import os
+import signal
+import subprocess
+import sys
+
+import pytest
+
+from tests.campaigns.release_check.parts import ReleasePart
+from tests.campaigns.release_check.runner import Runner
+from tests.support import ROOT
+from tests.support.machines.systems import linux_only, need_program
+from tests.support.waiting import until
+
+pytestmark = [pytest.mark.long, linux_only("the campaigns need /proc")]
+
+# The second part starts a daemon, which reads the pipe `gate` if that exists.
+INTERRUPTIBLE_RUN = """
+import pathlib, sys
+from tests.campaigns.release_check import __main__
+from tests.campaigns.release_check.parts import ReleasePart
+
+__main__.ROOT = root = pathlib.Path(sys.argv.pop())
+script = f"if [ -p {root}/build/gate ]; then setsid cat > /dev/null {root}/build/gate & wait; fi"
+__main__.PARTS = {"first": ReleasePart("true", 1), "second": ReleasePart(f"sh -c '{script}'", 1)}
+sys.exit(__main__.main())
+"""
+
+
+@pytest.fixture
+def checkout(tmp_path):
+    subprocess.run([need_program("git"), "init", "--quiet", tmp_path], check=True)
+    (tmp_path / ".gitignore").write_text("build/\n")
+    (tmp_path / "source.py").write_text("version = 1\n")
+    (tmp_path / "build").mkdir()
+    return tmp_path
+
+
+@pytest.fixture
+def check(checkout, capfd):
+    """Run parts, and return the exit code and the rows of the table without their seconds."""
+
+    def run(**parts):
+        exit_code = Runner(checkout).run(parts)
+        rows = capfd.readouterr().out.partition("Summary:\n")[2].partition("\n\n")[0].splitlines()
+        return exit_code, [(" ".join(row.partition(" s  ")[0].split()[:-1]), row.partition(" s  ")[2]) for row in rows]
+
+    return run
+
+
+def shell(script, **fields):
+    return ReleasePart(f"sh -c '{script}'", 1, **fields)
+
+
+def test_only_a_whole_pass_is_remembered(check, checkout):
+    runs = checkout / "build" / "runs"
+    parts = {
+        "broken": shell(f"echo broken >> {runs}; exit 3"),
+        "impossible": shell("true", requirement=lambda: pytest.skip("There is no Java here")),
+        "partial": shell(f"echo partial >> {runs}; echo SKIPPED no fish"),
+        "imitated": shell(f"echo imitated >> {runs}; echo SKIPPED only on Linux; echo ok", expected_skips="on Linux"),
+    }
+    assert check(**parts) == (
+        1,
+        [
+            ("broken FAILED", "exit code 3"),
+            ("impossible not run", "There is no Java here"),
+            ("partial not run", "it passed only in part: SKIPPED no fish"),
+            ("imitated passed", "ok"),
+        ],
+    )
+    assert check(**parts)[0] == 1
+    assert runs.read_text().split() == ["broken", "partial", "imitated", "broken", "partial"]
+    assert check(impossible=parts["impossible"])[0] == 1
+    assert check(imitated=parts["imitated"])[0] == 0
+
+
+def test_a_part_runs_again_when_one_of_its_inputs_changes(check, checkout, monkeypatch):
+    def has_run():
+        exit_code, [(_, note)] = check(campaign=shell("echo ok"))
+        assert exit_code == 0
+        return not note.startswith("earlier")
+
+    assert has_run()
+    (checkout / "README.md").write_text("A page that it does not read.")
+    assert not has_run()
+    (checkout / "source.py").write_text("version = 2\n")
+    assert has_run()
+    (checkout / "source.py").unlink()
+    assert has_run()
+    monkeypatch.setenv("PYTEST_ADDOPTS", "-k nothing")
+    assert has_run()
+    assert not has_run()
+
+
+def test_a_part_during_which_the_source_was_edited_has_not_passed(check, checkout):
+    """The edit is even taken back before the part ends."""
+    part = shell(f"echo version = 2 > {checkout}/source.py; echo version = 1 > {checkout}/source.py")
+    assert check(campaign=part) == (1, [("campaign not run", "an input changed while it ran")])
+
+
+def test_a_pass_does_not_count_if_the_source_is_edited_before_the_run_ends(check, checkout):
+    _, rows = check(first=shell("true"), second=shell(f"echo version = 2 > {checkout}/source.py"))
+    assert rows[0] == ("first not run", "an input has changed since it passed")
+
+
+def complete_run(checkout, test_seed):
+    command = [sys.executable, "-c", INTERRUPTIBLE_RUN, checkout]
+    return subprocess.check_output(command, cwd=ROOT, env={**os.environ, "TEST_SEED": test_seed}, text=True)
+
+
+def open_if_read(pipe):
+    """Return the descriptor of a pipe's writing end as soon as a process reads from it."""
+    try:
+        return os.open(pipe, os.O_WRONLY | os.O_NONBLOCK)
+    except OSError:
+        return None
+
+
+def has_lost_its_reader(descriptor):
+    try:
+        os.write(descriptor, b".")
+    except BrokenPipeError:
+        return True
+    return False
+
+
+@pytest.mark.parametrize(
+    ("stop_signal", "exit_code"), [(signal.SIGINT, 130), (signal.SIGTERM, 130), (signal.SIGKILL, -signal.SIGKILL)]
+)
+def test_an_interrupted_run_leaves_no_daemon_and_continues(checkout, stop_signal, exit_code):
+    need_program("setsid")
+    gate = checkout / "build" / "gate"
+    os.mkfifo(gate)
+    command = [sys.executable, "-c", INTERRUPTIBLE_RUN, checkout]
+    with subprocess.Popen(command, cwd=ROOT, env={**os.environ, "TEST_SEED": "1"}) as process:
+        descriptor = until(lambda: open_if_read(gate), 60, "the daemon")
+        process.send_signal(stop_signal)
+    assert process.returncode == exit_code
+    until(lambda: has_lost_its_reader(descriptor), 60, "the end of the daemon")
+    os.close(descriptor)
+    gate.unlink()
+    assert "[1/2] first: passed earlier\n[2/2] second, about 1 min" in complete_run(checkout, "1")
+
+
+def test_a_pass_with_one_test_seed_does_not_count_for_another(checkout):
+    assert ["passed earlier" in complete_run(checkout, test_seed) for test_seed in ("1", "2")] == [False, False]
