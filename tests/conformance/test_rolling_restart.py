@@ -3,13 +3,15 @@
 import re
 import signal
 import threading
+from collections import defaultdict
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
 
 from kcli.testing import Cluster
+from kcli_protocol.records import batch
 from tests.support.servers.broker import RunningKcli, kcli
 from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.waiting import SLOW_STEP_S, until
@@ -41,16 +43,24 @@ def cluster(shared_cluster: Cluster) -> Cluster:
     return shared_cluster
 
 
+class ReadRecord(NamedTuple):
+    number: int
+    partition: int
+    offset: int
+
+
 class Load:
     """Produces numbers with acks=all and consumes them, until it is stopped."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.errors: list[str] = []
         self.acknowledged: set[int] = set()
-        self.read: list[int] = []
+        self.read: list[ReadRecord] = []
         self._stop = threading.Event()
         common: dict[str, Any] = {"bootstrap.servers": cluster.bootstrap, "error_cb": self._on_error}
-        self._producer = Producer({**common, "acks": "all", "enable.idempotence": True, "linger.ms": 5})
+        # With more requests in flight, librdkafka may retry a stored batch under a new epoch, which duplicates it.
+        idempotence = {"acks": "all", "enable.idempotence": True, "max.in.flight": 1}
+        self._producer = Producer({**common, **idempotence, "linger.ms": 5})
         self._consumer = Consumer({**common, "group.id": "unused", "enable.auto.commit": False})
         self._consumer.assign([TopicPartition("t", partition, 0) for partition in range(PARTITIONS)])
         self._threads = [threading.Thread(target=body) for body in (self._produce, self._consume)]
@@ -95,7 +105,38 @@ class Load:
                 if message.error() is not None:
                     self.errors.append(str(message.error()))
                 else:
-                    self.read.append(int(message.value() or b"-1"))
+                    self.read.append(ReadRecord(int(message.value() or b"-1"), message.partition(), message.offset()))
+
+
+def describe_copy(cluster: Cluster, record: ReadRecord) -> str:
+    """Return where a record is, and what the header of its batch says on each node that has it."""
+    nodes_by_header = defaultdict(list)
+    for node in cluster.nodes:
+        for segment in (cluster.dir / f"node-{node}" / "data" / f"t-{record.partition}").glob("*.log"):
+            for _, header in batch.headers(segment.read_bytes()):
+                if 0 <= (index := record.offset - header.base_offset) <= header.last_offset_delta:
+                    producer = f"producer {header.producer_id}, producer epoch {header.producer_epoch}"
+                    place = f"sequence {header.base_sequence + index}, leader epoch {header.partition_leader_epoch}"
+                    nodes_by_header[f"{producer}, {place}"].append(node)
+    headers = [f"{header} on nodes {nodes}" for header, nodes in nodes_by_header.items()]
+    return f"t-{record.partition} offset {record.offset}: {' but '.join(headers) or 'on no node'}"
+
+
+def describe_duplicates(cluster: Cluster, records: list[ReadRecord]) -> list[str]:
+    """Describe all copies of each number that was read more than once.
+
+    With one offset, the consumer has read a record again. With one producer epoch, a broker has missed a retry.
+    With two epochs, the producer has sent a stored record as a new one.
+    """
+    copies_by_number = defaultdict(list)
+    for record in records:
+        copies_by_number[record.number].append(record)
+    return [
+        f"{number} was read at {describe_copy(cluster, record)}"
+        for number, copies in copies_by_number.items()
+        if len(copies) > 1
+        for record in copies
+    ]
 
 
 def run(cluster: Cluster, *line: str) -> tuple[str, str, int]:
@@ -122,7 +163,9 @@ def test_clients_get_no_errors_during_a_rolling_restart(cluster: Cluster) -> Non
     assert (err, code) == ("", 0)
     assert sorted(re.findall(r"Node (\d) restarted in [\d.]+ s\.", out)) == ["0", "1", "2"]
     assert load.errors == []
-    assert sorted(load.read) == sorted(load.acknowledged)
+    duplicates = describe_duplicates(cluster, load.read)
+    assert not duplicates, "\n".join(duplicates)
+    assert {record.number for record in load.read} == load.acknowledged
     assert [cluster.log(node).count("is ready") for node in cluster.nodes] == [count + 1 for count in starts]
 
 
