@@ -77,7 +77,6 @@ class Step:
 
     targets      the brokers of each partition in its plan
     journal      the machine's entries before it, the newest first
-    own_entries  the ids of the entries that it has continued or undone
     accepted     the partitions for which the controller has accepted a new target
     cancelled    the partitions whose move the controller has cancelled
     rejected     the partitions for which it has rejected either
@@ -87,7 +86,6 @@ class Step:
     targets: dict
     before: Snapshot
     journal: list
-    own_entries: set = field(default_factory=set)
     dry_run: Result | None = None
     result: Result | None = None
     after: Snapshot | None = None

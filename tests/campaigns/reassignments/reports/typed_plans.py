@@ -16,7 +16,7 @@ from tests.campaigns.reassignments.cluster import Disk, ModelCluster, ModelParti
 from tests.campaigns.reassignments.layouts import MB
 from tests.campaigns.reassignments.reports import dry_runs, statements
 from tests.campaigns.reassignments.reports.known_faults import KnownFault
-from tests.campaigns.reassignments.reports.steps import Result, Snapshot, Step, targets_in
+from tests.campaigns.reassignments.reports.steps import Result, Snapshot, Step
 from tests.campaigns.reassignments.stories import options, write_plan
 from tests.support.fake_admin.world import run
 from tests.support.running.operator import Operator
@@ -166,8 +166,6 @@ class TypedPlans:
         assert not step.is_interrupted or LOW_RATE in self._rates, "a run does not end, although all rates suffice"
         previous_entries = machine.entries
         machine.entries = self._run(machine, "history", "--json").data["entries"]
-        if step.action in ("apply", "rollback") and targets_in((newest := machine.entries[-1])["plan"]) == step.targets:
-            step.own_entries = {newest["id"], newest["undoes"]}
         statements.check_result(step)
         statements.check_history(step, previous_entries, machine.entries)
         dry_runs.check_moves(step)
