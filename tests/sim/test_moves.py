@@ -14,6 +14,7 @@ from kcli_protocol.messages.alter_replica_log_dirs import (
     AlterReplicaLogDirsRequest,
     AlterReplicaLogDirTopic,
 )
+from kcli_protocol.messages.delete_records import DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic
 from kcli_protocol.messages.describe_log_dirs import DescribeLogDirsRequest
 from kcli_protocol.messages.incremental_alter_configs import (
     AlterableConfig,
@@ -24,6 +25,7 @@ from kcli_server.metadata.controller import configs
 from kcli_server.model.configs.definition import ResourceType
 from tests.sim.client import Broken
 from tests.sim.one_partition import BROKERS, Three, play
+from tests.support.server_parts.logs import stored_records
 from tests.support.thorough import seeds
 
 ONE, TWO = "/data", "/other"
@@ -216,3 +218,29 @@ def test_broker_crash_at_any_point_of_a_log_dir_move_loses_no_records(seed: int)
         await wait_for_replication(three, written)
 
     play(main, DIRS, seed)
+
+
+def test_a_move_starts_again_if_the_records_that_it_is_copying_are_deleted() -> None:
+    async def main(three: Three) -> None:
+        await limit(three, SLOW)
+        for _ in range(20):
+            await three.write("x" * 10_000)
+        await three.write("last")
+        leader = three.registration.leader
+        target = elsewhere(three, leader)
+        assert await move(three, leader, target) == ErrorCode.NONE
+        await asyncio.sleep(1)
+        [(lag, is_future)] = (await described(three, leader))[target]
+        assert is_future
+        assert 1 < lag < 21
+
+        deletion = DeleteRecordsRequest([DeleteRecordsTopic("t", [DeleteRecordsPartition(0, 20)])], 30_000)
+        response = await send_request(three, leader, ApiKey.DELETE_RECORDS, deletion)
+        assert response.topics[0].partitions[0].low_watermark == 20
+        await settled(three, leader, target)
+
+        log = three.replica(leader).log
+        assert (log.log_start_offset, log.segments[0].base) == (20, 20)
+        assert [(record.offset, record.value) for record in stored_records(log)] == [(20, b"last")]
+
+    play(main, DIRS)

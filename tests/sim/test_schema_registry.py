@@ -7,8 +7,14 @@ import h11
 import pytest
 
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.messages import create_topics, delete_topics, produce
+from kcli_protocol.messages import create_topics, delete_records, delete_topics, produce
+from kcli_protocol.messages.incremental_alter_configs import (
+    AlterableConfig,
+    AlterConfigsResource,
+    IncrementalAlterConfigsRequest,
+)
 from kcli_protocol.records import batch, build
+from kcli_server.model.configs.definition import ResourceType
 from kcli_server.schema_registry.schemas_topic import SchemasTopic
 from tests.sim.registry import Registries
 
@@ -195,3 +201,42 @@ async def test_registry_read_does_not_create_the_schemas_topic() -> None:
     assert (await registries.call("POST", "/subjects/s", {"schema": '"int"'}))["error_code"] == 40401
     await asyncio.sleep(1)
     assert "_schemas" not in registries.nodes[0].broker.image.topics
+
+
+async def set_cleanup_policy(registries: Registries, policy: str) -> None:
+    resource = AlterConfigsResource(ResourceType.TOPIC, "_schemas", [AlterableConfig("cleanup.policy", 0, policy)])
+    await send(registries, ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsRequest([resource]))
+
+
+async def test_the_registry_warns_and_serves_the_rest_if_records_of_its_topic_were_deleted(caplog) -> None:
+    registries = await started(count=1)
+    await registries.register("lost", "int")
+    end = registries.nodes[0].broker.partition("_schemas", 0).hw
+    await registries.register("remaining", "long")
+    await set_cleanup_policy(registries, "compact,delete")
+    topic = delete_records.DeleteRecordsTopic("_schemas", [delete_records.DeleteRecordsPartition(0, end)])
+    await send(registries, ApiKey.DELETE_RECORDS, delete_records.DeleteRecordsRequest([topic], 5000))
+    await set_cleanup_policy(registries, "compact")
+    await registries.nodes.stop(0)
+    await registries.nodes.up()
+    assert await registries.call("GET", "/subjects") == ["remaining"]
+    assert f"The records of _schemas before offset {end} were deleted: schemas may be lost" in caplog.text
+    assert (await registries.register("new", "string"))["id"] == 3
+
+
+async def test_a_stored_schema_has_the_default_rules_then_its_own_and_then_the_overrides() -> None:
+    def rules(source: str, *names: str) -> dict:
+        return {"domainRules": [{"name": name, "type": "CEL", "mode": "WRITE", "expr": source} for name in names]}
+
+    registries = await started(count=1)
+    config = {"defaultRuleSet": rules("default", "a", "b", "c"), "overrideRuleSet": rules("override", "c", "e")}
+    await registries.call("PUT", "/config/s", config)
+    await registries.call("POST", "/subjects/s/versions", {"schema": '"int"', "ruleSet": rules("own", "b", "d", "e")})
+    stored = (await registries.call("GET", "/subjects/s/versions/1"))["ruleSet"]["domainRules"]
+    assert [(rule["name"], rule["expr"]) for rule in stored] == [
+        ("a", "default"),
+        ("b", "own"),
+        ("d", "own"),
+        ("c", "override"),
+        ("e", "override"),
+    ]

@@ -9,6 +9,7 @@ from kcli.monitor.command_process import visible_text
 from kcli.monitor.command_runner import MAX_RUNNING, Change, CommandRunner
 from kcli.monitor.forms.command import FormCommand
 from kcli.monitor.monitored_cluster import MonitoredCluster
+from tests.support.fake_brokers.scripted import SILENCE, ScriptedBroker
 from tests.support.waiting import until
 
 HELP = FormCommand(("topics", "--help"), question="Run it?")
@@ -68,3 +69,16 @@ def test_truncated_audit_log_line_does_not_corrupt_later_entries(tmp_path: Path)
 def test_carriage_return_in_command_output_overwrites_the_current_line() -> None:
     output = b"Moving a.\r\n\r\x1b[K[##..] 2 of 4\r\x1b[K[####] 4 of 4\r\x1b[KDone.\r\n"
     assert visible_text(output) == "Moving a.\nDone.\n"
+
+
+def test_stop_interrupts_a_running_command(tmp_path: Path) -> None:
+    log = AuditLog(str(tmp_path))
+    with ScriptedBroker({"Metadata": SILENCE}) as broker:
+        cluster = MonitoredCluster("x", Connection((broker.address,), {}), (), connect)
+        audited = AuditedCommand("1", "ann", "127.0.0.1", "cluster", "kcli topics --list")
+        change = CommandRunner(log, list).start(FormCommand(("topics", "--list")), audited, cluster)
+        until(lambda: broker.requests, 60, "the command's first request")
+        change.stop()
+        change.thread.join(60)
+    assert (change.status.state, change.exit_code) == ("stopped", 130)
+    assert [entry["event"] for entry in log.commands("cluster")] == ["stopped"]

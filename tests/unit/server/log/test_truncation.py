@@ -11,7 +11,17 @@ from kcli_server.log.open_files import OpenFiles
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.ports import SYNCS, ThreadJob
 from tests.sim.disk import MemoryDisk
-from tests.support.server_parts.logs import NOW, NoOwner, content, idempotent, new_disk, open_log, records
+from tests.support.server_parts.logs import (
+    NOW,
+    NoOwner,
+    content,
+    idempotent,
+    new_disk,
+    open_log,
+    records,
+    reopened,
+    stored_records,
+)
 
 
 class ManualOwner(NoOwner):
@@ -159,3 +169,23 @@ def test_retention_continues_before_its_next_check_after_the_syncs_that_it_waite
         while owner.jobs:
             owner.do()
     assert log.log_start_offset == 1
+
+
+def test_a_truncation_finishes_the_deletion_of_the_current_segment_and_spares_the_others() -> None:
+    disk, owner = new_disk(), ManualOwner()
+    log = open_log(disk, segment_bytes=270, owner=owner, retention_ms=1000)
+    for _ in range(10):
+        log.append(records(), 0, NOW)
+    log.flush()
+    log.hw = 7
+    log.tick(0, NOW + 2000, hw=7)
+    assert log.deletion is not None
+
+    log.truncate_to(8)
+    while owner.jobs:
+        owner.do()
+
+    assert (log.deletion, owner.errors) == (None, [])
+    assert [segment.base for segment in log.segments] == [3, 6]
+    assert [record.offset for record in stored_records(log)] == [3, 4, 5, 6, 7]
+    assert [record.offset for record in stored_records(reopened(log, disk, clean=False))] == [3, 4, 5, 6, 7]

@@ -314,6 +314,12 @@ def test_brokers_are_added_and_removed(user: User) -> None:
             "as well: --force",
         ]
         assert user("remove", "0")[1].startswith("Node 0 is a controller, ")
+        assert user("remove", "1", "--dry-run") == user("remove", "1")
+        assert json.loads(user("remove", "1", "--force", "--dry-run", "--output", "json")[0])["wouldChange"] == [
+            "remove node 1 and its files",
+            "remove replicas of 1 partition",
+            "lose the records of 1 partition without another replica",
+        ]
         assert user("remove", "1", "--force") == (
             "Node 1 removed.\nReplicas of 1 partition were removed, too.\n"
             "1 partition had no other replica: the records are lost.\n",
@@ -549,3 +555,27 @@ def test_api_versions_option_persists_and_can_only_change_while_the_cluster_is_d
     assert notice in user("up")[0]
     user("down")
     assert "API versions" not in user.up("--api-versions", "4.4")
+
+
+def test_a_command_that_needs_a_broker_fails_while_the_cluster_is_down(user: User) -> None:
+    user.create()
+    message = f"No broker of the cluster in {user.default} is running.\nSee: kcli cluster status\n"
+    assert user("leader", "orders-0") == ("", message, 1)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("crashes", [False, True])
+def test_up_in_the_foreground_ends_with_its_last_node_and_fails_if_that_crashed(user: User, crashes: bool) -> None:
+    user.create()
+    line = [sys.executable, "-m", "kcli", "cluster", "up", "--foreground", "--dir", str(user.default)]
+    with subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        try:
+            assert process.stdout.readline().startswith("The cluster is up")
+            if crashes:
+                os.kill(user.node()["pid"], signal.SIGKILL)
+            else:
+                user("down")
+            _, errors = process.communicate(timeout=60)
+        finally:
+            process.terminate()
+    assert (process.returncode, "Node 0 crashed: " in errors) == (int(crashes), crashes)

@@ -67,3 +67,8 @@ def test_jmx_url_without_http_explains_that_only_java_can_read_it(tmp_path: Path
         done = kcli("jmx", "--jmx-url", f"service:jmx:rmi:///jndi/rmi://{broker.bootstrap}/jmxrmi", "--one-time")
     assert done.returncode == 1
     assert b"only Java programs can read" in done.stderr
+
+
+def test_wait_prints_the_objects_once_all_of_them_exist(jmx: RunJmx) -> None:
+    out = f'"time","{STATE}:Value","{LEADERS}:Value"\nT,3,0\n'
+    assert jmx("--object-name", LEADERS, "--object-name", STATE, "--one-time", "--wait") == (out, "", 0)

@@ -87,7 +87,6 @@ def test_a_dry_run_changes_nothing(schemas):
     assert schemas("compatibility dry") == ("BACKWARD\n", "", 0)
 
 
-@pytest.mark.long
 def test_schemas_diff_compares_versions_and_files(schemas):
     schemas("register diff v1.avsc")
     assert schemas("diff diff")[1].startswith("diff has no version before 1\n")
@@ -99,7 +98,6 @@ def test_schemas_diff_compares_versions_and_files(schemas):
     assert (data["from"], data["to"], data["equal"]) == (2, 1, False)
 
 
-@pytest.mark.long
 def test_schemas_check_follows_the_subjects_compatibility_level(schemas):
     assert schemas("check check v1.avsc") == ("check has no versions, so v1.avsc would be its first.\n", "", 0)
     schemas("register check v1.avsc")

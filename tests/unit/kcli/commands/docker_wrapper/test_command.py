@@ -67,3 +67,16 @@ def test_health_check_fails_in_a_container_without_a_running_node(home: Path) ->
 def test_schema_registry_variable_is_added_to_the_default_configs() -> None:
     variables = {"KAFKA_SCHEMA_REGISTRY_LISTENER": "0.0.0.0:8081"}
     assert server_properties(variables, "", "node.id=1") == "node.id=1\nschema.registry.listener=0.0.0.0:8081"
+
+
+def test_the_images_scripts_get_their_variables_and_configs(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KAFKA_PROCESS_ROLES", "broker")
+    monkeypatch.setenv("KAFKA_ADVERTISED_LISTENERS", "PLAINTEXT://kafka:9092")
+    out, err, code = run(["docker-wrapper", "configure"], None, home)
+    assert ("export KAFKA_LISTENERS=PLAINTEXT://0.0.0.0:9092" in out.splitlines(), err, code) == (True, "", 0)
+    out, err, code = run(["docker-wrapper", "properties"], None, home)
+    assert (sorted(out.split()), err, code) == (
+        ["advertised.listeners=PLAINTEXT://kafka:9092", "process.roles=broker"],
+        "",
+        0,
+    )

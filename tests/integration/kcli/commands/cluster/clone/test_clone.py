@@ -18,10 +18,11 @@ from kcli.client.model.groups import CommittedOffset
 from kcli.client.model.results import require
 from kcli.cluster import guard, membership, node_configs
 from kcli.cluster import nodes as local
-from kcli.cluster.local_cluster import LocalCluster
+from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.cluster.offline import pending_snapshot
 from kcli.commands.cluster import clone
 from kcli.commands.cluster.clone.plan import Origin, Request
+from kcli.errors import Failure
 from kcli.records.registry import AVRO, Reference, Schema, discovery
 from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE
@@ -207,6 +208,27 @@ def test_a_pull_gets_new_partitions_and_reports_deleted_records(
 
 
 @pytest.mark.long
+def test_a_topic_that_the_state_file_lacks_is_cloned_again_only_if_it_is_empty(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
+) -> None:
+    """A run that is killed between the creation of a topic and the state file leaves such a topic."""
+    with admin_of(source.bootstrap) as admin:
+        admin.create_topics([NewTopic("empty-at-first", 1)])
+    stopped_clone(cluster, source, topic, "empty-at-first")
+    state_file = Path(cluster.path, CLONE_STATE)
+    state = json.loads(state_file.read_text())
+    state["topics"].clear()
+    state_file.write_text(json.dumps(state))
+    write(source.bootstrap, "empty-at-first", 3)
+
+    with cluster.locked(), click.Context(clone.pull):
+        with pytest.raises(Failure, match=topic):
+            clone.fill(cluster, Request(Origin(bootstrap=source.bootstrap), (topic,)))
+        clone.fill(cluster, Request(Origin(bootstrap=source.bootstrap), ("empty-at-first",)))
+    assert kcli("pull", "--output", "json").logs == {("empty-at-first", 0): (0, 3)}
+
+
+@pytest.mark.long
 def test_pull_continues_other_topics_if_one_was_deleted_at_the_source(
     kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
 ) -> None:
@@ -254,7 +276,6 @@ def test_pull_detects_a_source_log_that_was_truncated(kcli: Kcli, cluster: Local
     assert "Not copied: rewritten-0, shorter-0: the source has lost records that the clone has." in result.err
 
 
-@pytest.mark.long
 def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     kcli: Kcli, cluster: LocalCluster, source: Broker, tmp_path: Path
 ) -> None:
