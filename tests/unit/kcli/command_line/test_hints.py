@@ -281,6 +281,24 @@ def test_the_advice_for_wait_depends_on_what_it_waits_for(line, text):
     assert text in advice(line)
 
 
+@pytest.mark.parametrize(
+    ("line", "text", "corrected"),
+    [
+        (
+            "consume orders -o s@1700000000000 -o e@1700000060000",
+            "--until MS",
+            "consume orders -o s@1700000000000 --until 1700000060000",
+        ),
+        ("consume orders -p 0 -p 1", "-p 0,1", "consume orders -p 0,1"),
+        ("consume -t orders -t refunds", "separate arguments", "consume orders refunds"),
+    ],
+)
+def test_a_repeated_option_of_consume_gets_a_hint(line, text, corrected):
+    assert parse(line).err.startswith("Found multiple arguments for option ")
+    assert text in advice(line)
+    assert parse(corrected).err == ""
+
+
 def test_a_hidden_option_is_not_suggested():
     assert "--peek" not in advice("consume orders --peak")
 
