@@ -1,5 +1,7 @@
 """`make smoke` reports each part truthfully."""
 
+import subprocess
+
 import pytest
 
 from tests.campaigns import smoke
@@ -23,3 +25,9 @@ def test_parts_after_a_failed_one_still_run_and_the_summary_lists_all(tmp_path, 
         ("working", "passed", "no anomalies"),
     ]
     assert "To repeat: make smoke PART='broken'" in advice
+
+
+def test_the_end_of_a_part_spares_the_other_processes_of_its_caller(tmp_path):
+    with subprocess.Popen(["cat"], stdin=subprocess.PIPE) as bystander:
+        assert smoke.run_part("working", Part("true"), tmp_path).status == smoke.PASSED
+    assert bystander.returncode == 0

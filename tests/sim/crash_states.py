@@ -419,12 +419,13 @@ def live(seed: int, steps: int = 60, images: float = 0.1) -> int:
 
 def main() -> None:
     logging.disable()
-    target_states, seed = int(sys.argv[1]), int(sys.argv[2]) if len(sys.argv) > 2 else 0
+    target_states = int(sys.argv[1])
+    first_seed = seed = int(sys.argv[2]) if len(sys.argv) > 2 else 0
     judged = 0
     while judged < target_states:
         judged += live(seed)
         seed += 1
-    sys.stdout.write(f"{judged} disk states of {seed} lives recovered and judged, 0 bad\n")
+    sys.stdout.write(f"{judged} disk states of {seed - first_seed} lives recovered and judged, 0 bad\n")
 
 
 if __name__ == "__main__":

@@ -12,7 +12,7 @@ import pytest
 
 from tests.campaigns.portable import wine
 from tests.campaigns.safety_checks.planted import BUGS
-from tests.campaigns.smoke import need_kafka
+from tests.campaigns.smoke import CHAOS_SEED, need_kafka
 from tests.support.machines import hosts, image
 from tests.support.running.browser import find_chromium
 from tests.support.thorough import FIRST_SEED
@@ -72,7 +72,6 @@ RECORDINGS = ("tests/golden/records/", "tests/golden/failures/", "tests/golden/w
 LINKS = ("tests/campaigns/bad_links/", *STAGE)
 BENCHMARKS = ("benchmarks/", *LINKS)
 GUARD_TESTS = tuple(sorted({test.partition("::")[0] for bug in BUGS for test in bug.tests}))
-CHAOS_SEED = f"--seed {FIRST_SEED + 1}"
 
 # Each directory of tests with its shards, the minutes of one, and what it reads. `tests-other` has the remaining files.
 TEST_DIRECTORIES = {

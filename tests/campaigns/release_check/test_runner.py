@@ -13,7 +13,7 @@ from tests.support import ROOT
 from tests.support.machines.systems import linux_only, need_program
 from tests.support.waiting import until
 
-pytestmark = [pytest.mark.long, linux_only("the campaigns need /proc")]
+pytestmark = [pytest.mark.long, pytest.mark.timeout(300), linux_only("the campaigns need /proc")]
 
 # The second part starts a daemon, which reads the pipe `gate` if that exists.
 INTERRUPTIBLE_RUN = """
