@@ -551,6 +551,7 @@ PLANNING = (
 DISK_TESTS = "tests/campaigns/reassignments/test_disks.py"
 THROTTLE_TESTS = "tests/campaigns/reassignments/test_throttles.py"
 RUN_TESTS = "tests/campaigns/reassignments/test_runs.py"
+FENCING_TESTS = "tests/campaigns/reassignments/test_fencing.py"
 MOVING = (
     GuardBug(
         name="an-unsafe-plan-is-started",
@@ -687,6 +688,30 @@ MOVING = (
         new="",
         harm="a second plan deletes the only in-sync replica",
         tests=(EVERY_STATE_TESTS,),
+    ),
+    GuardBug(
+        name="a-hidden-isr-is-not-checked",
+        file="kcli/commands/reassign_partitions/cancel.py",
+        old="if request.force or not hidden:",
+        new="if True:",
+        harm="a cancellation through a controller deletes the only live replica",
+        tests=(f"{FENCING_TESTS}::test_a_blind_cancellation_keeps_the_only_live_replica",),
+    ),
+    GuardBug(
+        name="a-listed-observer-counts-as-running",
+        file="kcli/reassignments/hidden_moves.py",
+        old=" - silent_voters(quorums)",
+        new="",
+        harm="a cancellation keeps only the replica of a broker that has just crashed",
+        tests=(f"{FENCING_TESTS}::test_a_blind_cancellation_keeps_the_only_live_replica",),
+    ),
+    GuardBug(
+        name="zookeeper-gets-any-blind-cancellation",
+        file="kcli/reassignments/hidden_moves.py",
+        old="set() if controllers else",
+        new="set() if True else",
+        harm="with ZooKeeper, the cancellation for a hidden topic deletes the only live replica",
+        tests=(f"{FENCING_TESTS}::test_a_blind_cancellation_keeps_the_only_live_replica",),
     ),
     GuardBug(
         name="old-brokers-drop-the-factor-guard",
