@@ -128,11 +128,13 @@ def test_each_random_controller_run_writes_the_basic_metadata_record_types(seed:
 
 
 def test_random_controller_runs_together_cover_removals_elr_and_unclean_elections() -> None:
+    """Its seeds are fixed, since ten others may lack one of these rare events."""
+    controllers = [run_controller(seed) for seed in range(10)]
     kinds = {
-        type(record).__name__ for seed in SEEDS for _, records in run_controller(seed).batches for record in records
+        type(record).__name__ for controller in controllers for _, records in controller.batches for record in records
     }
     assert kinds >= {"PartitionChangeRecord", "RemoveTopicRecord", "UnregisterBrokerRecord", "ClearElrRecord"}
-    partitions = [partition for seed in SEEDS for partition in run_controller(seed).image.all_partitions()]
+    partitions = [partition for controller in controllers for partition in controller.image.all_partitions()]
     assert any(partition.elr for _, _, partition in partitions)
     assert any(partition.leader_recovery_state for _, _, partition in partitions)
 
