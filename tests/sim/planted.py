@@ -162,7 +162,7 @@ MUTANTS = (
         "list-offsets-of-a-new-leader",
         "replica",
         OFFSETS,
-        "if leader.epoch_start > end and not leader.caught_up:",
+        "if leader is not None and leader.epoch_start > end and not leader.caught_up:",
         "if False:",
         "a new leader tells an older high watermark than the last one (KIP-207)",
     ),
