@@ -159,3 +159,13 @@ def test_import_with_the_wrong_tool_fails_instead_of_an_empty_manifest(place):
     place.write(JULIE)
     text, error, code = place.manifest("import", "strimzi", "kafka.yaml")
     assert (text, error.splitlines()[-1], code) == ("", "Check that you specified the right tool.", 1)
+
+
+def test_an_import_rejects_a_value_that_a_comma_in_braces_would_cut_unless_it_is_not_converted(place):
+    topic = "kind: KafkaTopic\nmetadata: {name: a, labels: {teams: shop,billing}}\nspec: {config: {retention.ms: %s}}"
+    place.write(topic % "604800000", "in.yaml")
+    assert "a: {retention.ms: 7d}" in place.manifest("import", "strimzi", "in.yaml")[0]
+    place.write(topic % "604,800,000", "in.yaml")
+    output, error, code = place.manifest("import", "strimzi", "in.yaml")
+    assert (output, code) == ("", 1)
+    assert error.startswith("in.yaml, line 3: spec.config.retention.ms: inside braces, a comma ends the value.")
