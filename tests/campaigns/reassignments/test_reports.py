@@ -5,6 +5,8 @@ import json
 import pytest
 
 from kcli.client.model.moves import TargetReplicas
+from kcli.errors import BrokerError
+from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.clock import ModelClock
 from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, Disk
 from tests.campaigns.reassignments.stories import MAX_SECONDS, MB, options, plan, write_plan
@@ -144,6 +146,94 @@ def test_a_rollback_cancels_a_plan_that_only_moves_between_disks(story, ann, sec
     assert (story.cluster.relocating, ann.first_outcome()) == ({}, ("cancelled", "stopped"))
 
 
+@pytest.mark.parametrize("line", ["stop --yes", "cancel PLAN"])
+def test_a_cancellation_warns_of_the_replica_of_an_abandoned_target(story, ann, line):
+    story.topic("a", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    ann("execute PLAN --throttle 1MB --additional", a=[(2,)])
+    entry_id = ann.data("history")["entries"][-1]["id"]
+    for option in ("--dry-run", ""):
+        _, errors = ann(f"{line} {option}", a=[(2,)])
+        assert f"Warning: a cancellation leaves a-0 with more replicas than before {entry_id}." in errors
+        assert f"kcli reassign rollback {entry_id} --force --dry-run" in errors
+    assert {*story.replicas("a")[0]} == {0, 1}
+    ann(f"rollback {entry_id} --force {APPLY}")
+    assert story.replicas("a") == [(0,)]
+
+
+def test_stop_quietly_keeps_a_replica_that_an_unverified_plan_has_added(story, ann, bob):
+    story.topic("a", (0,))
+    ann("execute PLAN", a=[(0, 1)])
+    story.play(10)
+    bob("execute PLAN --throttle 1MB", a=[(0, 2)])
+    assert ("a-0" in ann("stop --yes")[1], story.replicas("a")) == (False, [(0, 1)])
+
+
+# -- elections
+
+
+@pytest.fixture
+def reject_elections(story):
+    def reject(code, afterwards=lambda: None):
+        def interfere(name, arguments, is_done):
+            if name == "elect_leaders":
+                afterwards()
+                raise BrokerError(code)
+
+        story.ann.admin.interfere = interfere
+
+    return reject
+
+
+@pytest.mark.parametrize("line", ["apply PLAN", "balance"])
+def test_a_rejected_election_fails_the_command_and_its_advice_elects_the_leader(story, ann, reject_elections, line):
+    story.topic("a", *[(0, 1)] * 4, megabytes=1)
+    interfere = story.ann.admin.interfere
+    reject_elections(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
+    _, errors = ann(f"{line} {APPLY}", a=[(1, 0)], exit_code=1)
+    assert "The leader was not changed" in errors
+    assert ann.data("history")["entries"][0]["outcome"] == "done"
+    story.ann.admin.interfere = interfere
+    ann(f"{errors.partition('To repeat the election: kcli reassign ')[2]} {APPLY}")
+    assert all(partition.leader == partition.replicas[0] for partition in story.cluster.topics["a"])
+
+
+@pytest.mark.parametrize(
+    ("line", "code"),
+    [
+        ("apply PLAN", ErrorCode.UNSUPPORTED_VERSION),
+        ("apply PLAN", ErrorCode.POLICY_VIOLATION),
+        ("drain 2", ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE),
+    ],
+)
+def test_a_rejected_election_fails_no_drain_and_no_service_without_elections(story, ann, reject_elections, line, code):
+    story.topic("a", (2, 0), megabytes=1)
+    story.cluster.topics["a"][0].leader = 0
+    reject_elections(code)
+    assert "The leaders of a-0 were not changed" in ann(f"{line} {APPLY}", a=[(1, 0)])[1]
+
+
+@pytest.mark.parametrize("is_deleted", [False, True])
+def test_a_rejected_election_does_not_count_if_it_is_no_longer_needed(story, ann, reject_elections, is_deleted):
+    def elect_or_delete():
+        story.cluster.topics["a"][0].leader = 1
+        if is_deleted:
+            story.cluster.delete_topic("a")
+
+    story.topic("a", (0, 1))
+    reject_elections(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE, elect_or_delete)
+    assert ann.data(f"apply PLAN {APPLY}", a=[(1, 0)])["failed"] == []
+
+
+def test_stop_keeps_the_order_of_a_plan_whose_election_was_rejected(story, ann, bob, reject_elections):
+    story.topic("a", (0, 1))
+    reject_elections(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
+    assert len(ann.data(f"apply PLAN {APPLY}", a=[(1, 0)], exit_code=1)["failed"]) == 1
+    bob("execute PLAN --throttle 1MB", a=[(1, 0, 2)])
+    ann("stop --yes")
+    assert story.replicas("a") == [(1, 0)]
+
+
 # -- later commands
 
 
@@ -164,7 +254,7 @@ def test_stop_keeps_a_preferred_leader_that_a_colleague_chose_after_apply_gave_u
     for broker in (2, 3):
         story.cluster.kill_broker(broker)
     ann(f"apply PLAN {APPLY}", a=[(1, 3)], b=[(0,)], exit_code=1)
-    assert [*story.cluster.moving] == [("b", 0)]
+    assert ([*story.cluster.moving], ann.first_outcome()) == ([("b", 0)], ("failed", "failed"))
     for broker in (2, 3):
         story.cluster.start_broker(broker)
     story.play(300)
@@ -214,6 +304,86 @@ def test_a_demotion_can_be_ended_again_after_its_end_was_rolled_back(story, ann,
 
 
 # -- previews
+
+
+@pytest.mark.parametrize(
+    ("line", "notes"),
+    [
+        (
+            "cancel PLAN",
+            [
+                "Would clear the throttles on topic a.",
+                "Would keep the throttles on brokers 0,1 and topic b while other copies use them.",
+            ],
+        ),
+        (
+            "--cancel --reassignment-json-file PLAN",
+            [
+                "Would clear the throttles on brokers 0,1 and topic a.",
+                "Warning: other copies would lose the throttle on brokers 0,1. To keep it, add --preserve-throttles.",
+            ],
+        ),
+        (
+            "cancel PLAN --bootstrap-controller c:9093",
+            [
+                "Would clear any throttles on brokers 0,1,2,3 and topic a. "
+                "kcli cannot see whether other copies use them."
+            ],
+        ),
+        ("cancel PLAN --preserve-throttles", []),
+        ("stop", ["Would clear the throttles on brokers 0,1 and topics a,b."]),
+    ],
+)
+def test_the_dry_run_of_a_cancellation_says_what_happens_to_shared_throttles(story, ann, line, notes):
+    story.topic("a", (0,))
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)], b=[(1,)])
+    assert ann(f"{line} --dry-run", a=[(1,)])[1].splitlines() == notes
+
+
+def test_a_dry_run_says_that_it_could_not_read_the_throttles(story, ann):
+    def time_out(name, arguments, is_done):
+        if name == "describe_configs" and arguments[0][0].kind == "broker":
+            raise BrokerError(ErrorCode.REQUEST_TIMED_OUT)
+
+    story.topic("a", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    story.ann.admin.interfere = time_out
+    assert ann("stop --dry-run")[1].startswith("It is unknown which throttles would be cleared: ")
+
+
+def test_the_dry_run_of_an_idle_stop_names_leftover_throttles_only_on_standard_error(story, ann):
+    story.topic("a", (0,))
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(10)
+    output, errors = ann("stop --dry-run --json")
+    assert (json.loads(output)["wouldChange"], errors) == (
+        [],
+        "Would clear the throttles on brokers 0,1 and topic a.\n",
+    )
+    ann("stop --yes")
+    assert (story.configs(), ann("stop --dry-run")[1]) == ({}, "")
+
+
+def test_the_dry_run_of_execute_names_the_throttles_of_a_plan_that_copies_nothing(story, ann):
+    story.topic("a", (0, 1))
+    output, errors = ann("execute PLAN --throttle 5MB --dry-run --json", a=[(1, 0)])
+    assert json.loads(output)["wouldChange"] == ["move a-0 from 0,1 to 1,0"]
+    assert "Would set the throttles on brokers 0,1 and topic a." in errors.splitlines()
+    assert "Would set" not in ann("execute PLAN --dry-run", a=[(1, 0)])[1]
+
+
+def test_the_dry_run_of_a_rollback_names_the_throttles_that_depend_on_other_plans(story, ann):
+    story.topic("a", (0,))
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    assert "the throttles on" not in ann("rollback --dry-run")[1]
+    ann("execute PLAN --throttle 1MB --additional", b=[(2,)])
+    first_id = ann.data("history")["entries"][0]["id"]
+    assert ann(f"rollback {first_id} --dry-run")[1].splitlines()[-2:] == [
+        "Would keep the throttles on broker 0 while other copies use them.",
+        "May also clear the throttles on broker 2 and topic b, which earlier plans have set.",
+    ]
 
 
 def test_a_dry_run_omits_the_throttles_of_a_move_that_cannot_be_cancelled(story, ann, half_cancellable):
