@@ -4,13 +4,13 @@ See tests/campaigns/chaos/copying.py for kills.
 """
 
 import json
-import time
 from contextlib import closing
 
 import confluent_kafka
 import kafka
 import pytest
 
+from kcli.clock import wall_clock_ms
 from kcli.commands.copy import copier
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
@@ -225,7 +225,7 @@ def test_a_list_of_partitions_resumes_the_copy_of_repeated_options(broker, calls
 
 
 def hours_ago(hours: int) -> int:
-    return int(time.time() * 1000) - hours * HOUR_MS
+    return wall_clock_ms() - hours * HOUR_MS
 
 
 def fill_table(broker, topic: str, counts: tuple[int, int], partitioner: str = "murmur2_random") -> None:

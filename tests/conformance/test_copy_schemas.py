@@ -1,13 +1,13 @@
 """kcli copy between two clusters with separate schema registries."""
 
 import json
-import time
 from collections.abc import Iterator
 from typing import NamedTuple
 
 import confluent_kafka
 import pytest
 
+from kcli.clock import wall_clock_ms
 from kcli.records.registry import AVRO, Reference, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE, framing
@@ -252,7 +252,7 @@ def test_an_earlier_copy_of_an_untidy_log_is_recognized(source, target, copy, op
     application = KeyedApplication(source.bootstrap, topic)
     keys = account_keys(source, topic)
     prefix = framing.prefix(source.registry.register(f"{topic}-value", avro("Balance", cents="int")))
-    now_ms = int(time.time() * 1000)
+    now_ms = wall_clock_ms()
     for age_ms, changed_keys in ((3000, keys), (2000, keys[10:]), (1000, keys[50:]), (60_000, keys[40:])):
         application.put(changed_keys, prefix + b"\2", timestamp=now_ms - age_ms)
     application.send([{"key": key, "value": prefix + b"\4"} for key in keys], "abort")
