@@ -220,16 +220,17 @@ def test_a_free_key_id_is_doubtful_in_a_dry_run_and_settled_before_the_first_rec
             assert (result.returncode, result.stderr.count(b"get another schema ID")) == (0, 0 if keeps_id else 1)
 
 
-def test_the_guide_moves_keys_whose_schema_id_changes(source, target, copy, tmp_path) -> None:
+def test_the_guide_moves_keys_whose_schema_id_changes(source, target, copy, calls, tmp_path) -> None:
     create_topic(source.bootstrap, "accounts", partitions=6, cleanup_policy="compact")
     application = KeyedApplication(source.bootstrap, "accounts")
-    # The application's history is older than the default retention.
+    # The temporary topic must keep records that are older than the default retention.
     application.put(account_keys(source, "accounts"), b"new", timestamp=1000)
     application.put(account_keys(source, "accounts"), b"open")
     (warning,) = copy("accounts --schemas --dry-run")["warnings"]
     shell = Shell(tmp_path)
     for name, side in (("old", source), ("new", target)):
-        shell.output(f"kcli context set {name} --bootstrap-server {side.bootstrap}")
+        line = f"context set {name} --bootstrap-server {side.bootstrap}"
+        assert calls.kcli(line.split(), b"", tmp_path, environment=shell.environment).returncode == 0
     output = shell.output(f"set -e\n{advised_commands(warning)}")
     assert [text for text in ("another schema ID", "an old value", "will soon delete") if text in output] == []
     keys = account_keys(target, "accounts")
