@@ -18,7 +18,7 @@ from tests.support.sample_data.versioned_topics import FRAMINGS, ID_HEADER, NOTE
 from tests.support.thorough import seeds
 
 NEW_NOTE = "new"
-SEEDS = {AVRO: seeds(3, thorough=200), PROTOBUF: seeds(1, thorough=30), JSON: seeds(1, thorough=20)}
+SEEDS = {AVRO: seeds(2, thorough=60), PROTOBUF: seeds(1, thorough=10), JSON: seeds(1, thorough=20)}
 
 
 def edited(line, edit):

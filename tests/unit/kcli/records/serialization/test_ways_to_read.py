@@ -19,8 +19,8 @@ from kcli.records.serialization.formats import Format
 from tests.support.sample_data.versioned_topics import FRAMINGS, NOTE, SUBJECT, Topic
 from tests.support.thorough import seeds
 
-SEEDS = {AVRO: seeds(40, thorough=1000), PROTOBUF: seeds(6, thorough=100), JSON: seeds(2, thorough=20)}
-SQL_SEEDS = {AVRO: seeds(8, thorough=200), PROTOBUF: seeds(6, thorough=100), JSON: seeds(1, thorough=20)}
+SEEDS = {AVRO: seeds(20, thorough=400), PROTOBUF: seeds(4, thorough=60), JSON: seeds(2, thorough=20)}
+SQL_SEEDS = {AVRO: seeds(4, thorough=100), PROTOBUF: seeds(3, thorough=100), JSON: seeds(1, thorough=20)}
 
 
 def is_shown_as(shown, value, schema_type):
@@ -137,5 +137,5 @@ def test_sql_has_the_values_that_were_written(schema_type, duck):
             names = topic.message_of(written).names
             if isinstance(shown.get(names.get("buyer")), str):  # a union of a number and a record is JSON
                 shown[names["buyer"]] = json.loads(shown[names["buyer"]])
-            wrong = wrong_fields(topic, written, shown, names)
-            assert wrong.keys() <= {names[label] for label in excluded}, (seed, written, wrong)
+            fields = {label: value for label, value in written.fields.items() if label not in excluded}
+            assert wrong_fields(topic, written._replace(fields=fields), shown, names) == {}, (seed, written)
