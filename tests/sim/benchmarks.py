@@ -71,8 +71,15 @@ class _LoopTurns:
 
 
 class _CoarseNetwork(SimNetwork):
+    """Waits for at least a tick. So does every hundredth poll without a timeout, or a busy loop would stop the time."""
+
+    _instant_polls = 0
+
     def poll(self, timeout_ms):
-        return super().poll(timeout_ms and max(timeout_ms, 1000 * TICK_S))
+        self._instant_polls = 0 if timeout_ms else (self._instant_polls + 1) % 100
+        if self._instant_polls:
+            return super().poll(0)
+        return super().poll(max(timeout_ms, 1000 * TICK_S))
 
     def wake(self):
         self._changed.set()
@@ -118,6 +125,10 @@ class BenchmarkCluster:
         """Make a broker silent to a host, or to all as if it were paused. Its connections stay open."""
         self.nodes.network.cut(peer, f"node{broker}")
         self.nodes.network.cut(f"node{broker}", peer)
+
+    def kill(self, broker):
+        self._observe_leaders()  # clients may have read what it has stored since the last tick
+        self.nodes.crash(broker)
 
     def mend(self):
         self.nodes.network.mend()
@@ -182,9 +193,12 @@ class BenchmarkCluster:
     async def _observe(self):
         while True:
             await asyncio.sleep(TICK_S)
-            for index, state in self._topic.partitions.items():
-                if state.leader > 0 and self.nodes.nodes[state.leader].node:
-                    self._observe_partition(index, self.nodes[state.leader].broker.partition(TOPIC, index))
+            self._observe_leaders()
+
+    def _observe_leaders(self):
+        for index, state in self._topic.partitions.items():
+            if state.leader > 0 and self.nodes.nodes[state.leader].up.is_set() and self.nodes.nodes[state.leader].node:
+                self._observe_partition(index, self.nodes[state.leader].broker.partition(TOPIC, index))
 
     def _observe_partition(self, index, replica):
         while self._offsets[index] < replica.hw:

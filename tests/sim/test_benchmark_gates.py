@@ -37,7 +37,7 @@ def test_a_consumer_misses_its_limit_if_a_broker_withholds_records_until_the_end
 def test_an_idle_partition_of_a_dead_broker_fails_no_gate():
     with benchmark_cluster(TWO_PARTITIONS) as cluster:
         cluster.start_application(0)
-        cluster.at(1, cluster.nodes.crash, 2)
+        cluster.at(1, cluster.kill, 2)
         outcome = cluster.kcli(f"{CONSUME} --duration 5s --latency --max-p99 1s")
     assert (outcome.exit_code, warnings(outcome)) == (0, [])
 
@@ -93,18 +93,25 @@ RUN_S = 6
 LIMIT_S = 2
 RATE = 80
 SLACK_S = 0.5 + 4 * TICK_S  # a fetch may wait for 500 ms before it is overdue
+SHORT_S = (0.1, LIMIT_S)
+LONG_S = (LIMIT_S + 1, RUN_S)
+BEYOND_THE_END_S = (3 * RUN_S, 4 * RUN_S)
 PRODUCE = f"orders --record-size 100 --max-p99 {LIMIT_S}s -X delivery.timeout.ms=8000 -X request.timeout.ms=4000"
 PACED = f"{PRODUCE} --duration {RUN_S}s --throughput {RATE} --min-rate {0.8 * RATE}"
 
 
-def draw_fault(cluster, rng, latest_s):
-    """Pause, disconnect or kill a broker. Return it, and the times at which this begins and ends."""
-    broker = rng.choice([1, 2])
+def draw_fault(cluster, seed, latest_s, durations_s):
+    """Disconnect, pause or kill a broker. Return it, and the times at which this begins and ends.
+
+    Any nine seeds in a row have each kind of fault with each range of `durations_s`.
+    """
+    rng = Random(seed)
+    kind = ("disconnect", "pause", "kill")[seed % 3]
+    broker = 1 if kind == "disconnect" else rng.choice([1, 2])  # clients do not talk to a follower
     begin_s = rng.uniform(0.05, latest_s)
-    duration_s = rng.choice([rng.uniform(0.1, LIMIT_S), rng.uniform(LIMIT_S + 1, RUN_S), 4 * RUN_S])
-    kind = rng.choice(["pause", "disconnect", "kill"])
+    duration_s = rng.uniform(*durations_s[seed // 3 % 3])
     if kind == "kill":
-        cluster.at(begin_s, cluster.nodes.crash, broker)
+        cluster.at(begin_s, cluster.kill, broker)
         cluster.at(begin_s + duration_s, cluster.nodes.launch, broker)
     else:
         cluster.at(begin_s, cluster.cut, broker, "*" if kind == "pause" else CLIENT)
@@ -120,7 +127,7 @@ def late_share(latencies_s):
     return sum(latency_s > LIMIT_S + SLACK_S for latency_s in latencies_s) / len(latencies_s)
 
 
-@pytest.mark.parametrize("seed", seeds(1, thorough=20))
+@pytest.mark.parametrize("seed", seeds(1, thorough=18))
 @pytest.mark.parametrize(
     "line",
     [
@@ -137,12 +144,11 @@ def late_share(latencies_s):
     ],
 )
 def test_the_gates_of_a_producer_agree_with_the_stored_records(line, seed):
-    rng = Random(f"{line} {seed}")
     is_paced = "--throughput" in line
     with benchmark_cluster(((1, 2),), seed) as cluster:
         if not is_paced:  # the run has to last until the fault
             cluster.nodes.network.delay_range = (0.005, 0.01)
-        draw_fault(cluster, rng, latest_s=RUN_S / 2 if is_paced else 0.5)
+        draw_fault(cluster, seed, RUN_S / 2 if is_paced else 0.5, [LONG_S, SHORT_S, BEYOND_THE_END_S])
         outcome = cluster.kcli(line)
     stored = cluster.stored
     for result in outcome.data.get("runs", [outcome.data]):
@@ -159,10 +165,9 @@ def test_the_gates_of_a_producer_agree_with_the_stored_records(line, seed):
             assert len(stored) / (stored[-1].stored_s - TICK_S - stored[0].created_s) >= result["limits"][1]["limit"]
 
 
-@pytest.mark.parametrize("seed", seeds(1, thorough=20))
+@pytest.mark.parametrize("seed", seeds(1, thorough=18))
 @pytest.mark.parametrize("is_shared", [False, True], ids=["consume", "share-consumer-perf-test"])
 def test_the_gates_of_a_consumer_agree_with_the_stored_records(is_shared, seed):
-    rng = Random(f"{is_shared} {seed}")
     min_rate = 1.5 * APPLICATION_RATE
     gates = f"--max-p99 {LIMIT_S}s --min-rate {min_rate}"
     with benchmark_cluster(TWO_PARTITIONS, seed) as cluster:
@@ -171,7 +176,7 @@ def test_the_gates_of_a_consumer_agree_with_the_stored_records(is_shared, seed):
             cluster.admin.incremental_alter_configs({ConfigResource("group", "perf-share-consumer"): [earliest]})
         for partition in (0, 1):
             cluster.start_application(partition, since_s=0.1)
-        broker, begin_s, end_s = draw_fault(cluster, rng, latest_s=RUN_S / 2)
+        broker, begin_s, end_s = draw_fault(cluster, seed, RUN_S / 2, [BEYOND_THE_END_S, LONG_S, SHORT_S])
         called_s = cluster.loop.time()
         outcome = cluster.kcli(
             f"share-consumer-perf-test orders --num-records {RUN_S * APPLICATION_RATE} --timeout 4000 {gates}"

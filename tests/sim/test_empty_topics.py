@@ -13,7 +13,7 @@ def count(cluster):
 
 def test_records_that_a_leader_hides_for_lack_of_followers_make_the_count_unknown():
     with benchmark_cluster(((1, 2),), topic_configs={"min.insync.replicas": "2"}) as cluster:
-        cluster.at(0, cluster.nodes.crash, 2)
+        cluster.at(0, cluster.kill, 2)
         cluster.wait(1)
         assert count(cluster) == 0
         assert cluster.loop.run_until_complete(cluster.produce(0))
