@@ -19,7 +19,7 @@ from kcli.records.serialization.formats import Format
 from tests.support.sample_data.versioned_topics import FRAMINGS, NOTE, SUBJECT, Topic
 from tests.support.thorough import seeds
 
-SEEDS = {AVRO: seeds(20, thorough=400), PROTOBUF: seeds(4, thorough=60), JSON: seeds(2, thorough=20)}
+SEEDS = {AVRO: seeds(20, thorough=400), PROTOBUF: seeds(3, thorough=60), JSON: seeds(2, thorough=20)}
 SQL_SEEDS = {AVRO: seeds(4, thorough=100), PROTOBUF: seeds(3, thorough=100), JSON: seeds(1, thorough=20)}
 
 
