@@ -29,8 +29,5 @@ class Shard(NamedTuple):
         ]
 
 
-WHOLE = Shard(1, 1)
-
-
 def add_shard_option(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--shard", type=Shard.parse, default=WHOLE, metavar="I/N", help=HELP)
+    parser.add_argument("--shard", type=Shard.parse, default="1/1", metavar="I/N", help=HELP)
