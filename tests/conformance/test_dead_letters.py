@@ -214,4 +214,6 @@ def test_replay_does_not_silently_follow_inherited_headers(broker, calls, tmp_pa
     assert (result.returncode, reasons(json.loads(result.stdout))) == (1, {0: "bad-origin", 1: "bad-origin"})
     assert values(broker, orders)[1:] == [f"{orders}-retry-0".encode(), f"{orders}-again".encode(), b"second-chance"]
     (warning,) = [line for line in result.stderr.decode().splitlines() if "retry topics" in line]
-    assert warning.startswith(f"Some records have {orders} as their first origin, and second-chance as their last.")
+    assert warning.startswith(f"Some records have {orders} as their first origin, and {orders}-again as their last.")
+    result = calls.kcli(f"dead-letters replay {dlq} --overwrite -b {broker.bootstrap}".split(), b"", tmp_path)
+    assert (result.returncode, values(broker, orders)[4:]) == (0, [b"invoices", f"{orders}-invoiced".encode()])

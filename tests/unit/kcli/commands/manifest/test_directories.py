@@ -112,6 +112,19 @@ def test_two_exports_do_not_change_each_others_topics_and_can_be_fixed_as_the_gu
     assert place.data("diff", "kafka")["equal"]
 
 
+@pytest.mark.parametrize("keeps_scope", [True, False])
+def test_an_export_of_the_whole_cluster_does_not_change_the_topics_of_a_later_export(place, keeps_scope):
+    place.script("topic shop.carts 1:1:1 1:1:1\ntopic shop.clicks 1:1:1 1:1:1")
+    whole = place.manifest("export")[0]
+    place.script("topic billing.due 1:1:1\ntopic billing.paid 1:1:1")
+    texts = {"billing": export(place, "billing"), "whole": whole}
+    write_directory(
+        place, **{name: text if keeps_scope else text.split("\nmanages")[0] + "\n" for name, text in texts.items()}
+    )
+    (rejection,) = place.data("apply", "kafka", "--dry-run")["refusals"]
+    assert "would also apply to billing.due, billing.paid of kafka/billing.yaml" in rejection
+
+
 def test_only_a_new_topic_takes_a_count_that_its_import_lacks_from_another_import(place):
     shop = strimzi_import(place, {"shop.carts": {"partitions": 2}, "shop.clicks": {"partitions": 2}})
     write_directory(place, billing=strimzi_import(place, {"billing.due": {"replicas": 1}}), shop=shop)
