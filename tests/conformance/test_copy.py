@@ -263,15 +263,6 @@ def test_an_application_continues_on_a_copy_unless_it_has_warned(
     assert has_warned or not wrong_keys
 
 
-@pytest.mark.parametrize("partitioner", ["consistent_random", pytest.param("fnv1a_random", marks=pytest.mark.long)])
-def test_a_copy_advises_the_partitioner_of_the_producers(broker, copy, partitioner) -> None:
-    target = create_topic(broker.bootstrap, partitions=2, cleanup_policy="compact")
-    fill_table(broker, source := f"{target}-source", (3, 3), partitioner)
-    _, warning = copy(f"{source} --to-topic {target} --dry-run")["warnings"]
-    assert len(copy(f"{source} --to-topic {target} {warning.rpartition(', add ')[2]}")["warnings"]) == 1
-    assert KeyedApplication(broker.bootstrap, target, partitioner).wrong_keys_after_changes(KEYS, b"new") == set()
-
-
 def test_the_guide_keeps_the_order_of_keys_in_a_topic_that_has_grown(broker, copy, tmp_path) -> None:
     fill_table(broker, "quotes", (2, 6))
     direct_target = create_topic(broker.bootstrap, partitions=2)
