@@ -1,7 +1,7 @@
 """Chooses between two versions of a Protobuf schema: the one that the user has named, and the one that wrote a record.
 
 Protobuf finds fields by their numbers, so the named version reads the records of the others under its own field names.
-The writer's version is used only where that would give other values.
+The writer's version is used only where that would certainly give other values.
 """
 
 import math
@@ -48,11 +48,20 @@ def chooser_between(named: ProtobufCodec, written: ProtobufCodec) -> ChooseCodec
     enums = [(ours.enum_type, theirs.enum_type) for ours, theirs in fields if ours.enum_type and theirs.enum_type]
     members: list[tuple[Any, Any]] = [(ours.fields_by_name, theirs.fields_by_name) for ours, theirs in pairs]
     members += [(ours.values_by_name, theirs.values_by_name) for ours, theirs in enums]
-    if any(ours[name].number != theirs[name].number for ours, theirs in members for name in ours if name in theirs):
+    if any(_is_renumbered(ours, theirs) for ours, theirs in members):
         return lambda payload: written
     if any(ours.type != theirs.type and ours.cpp_type not in _NOT_NUMBERS for ours, theirs in fields):
         return partial(_by_numbers, named, written)
     return lambda payload: named
+
+
+def _is_renumbered(named: Mapping[str, Any], written: Mapping[str, Any]) -> bool:
+    """Return whether a number has passed from one field or enum value to another, and both versions have both names.
+
+    A name that merely has a new number proves nothing: its field may have been renamed, and the name reused.
+    """
+    moved_names = [name for name in named if name in written and named[name].number != written[name].number]
+    return not {named[name].number for name in moved_names}.isdisjoint(written[name].number for name in moved_names)
 
 
 def _by_numbers(named: ProtobufCodec, written: ProtobufCodec, payload: bytes) -> ProtobufCodec:
