@@ -369,3 +369,35 @@ def test_a_statement_can_calculate_with_the_numbers_of_a_union(topic, statement,
     topic.write(record(buyer=["long", record("Guest", name="string")]), *({"buyer": buyer} for buyer in buyers))
     assert topic.query(statement) == [(result,)]
     assert topic.warnings == ["value.buyer of t is NULL for 3 values that are not a valid number."]
+
+
+@pytest.mark.parametrize(
+    ("statement", "keeps_records"),
+    [
+        ("FROM t", True),
+        ("SELECT value.* FROM t LIMIT 5", True),
+        ("SELECT value.buyer AS b, value.id + 1 AS n FROM t WHERE value.id > 0 ORDER BY value.id, n", True),
+        ("SELECT value.* FROM t ORDER BY 1", False),
+        ("SELECT value.* FROM t ORDER BY #1", False),
+        ("SELECT value.* FROM t ORDER BY ALL", False),
+        ("SELECT value.* FROM t ORDER BY value.buyer", False),
+        ("SELECT * FROM t ORDER BY value", False),
+        ("SELECT * FROM t ORDER BY t", False),
+        ("SELECT * FROM t AS s(v) ORDER BY v", False),
+        ("SELECT value AS v FROM t ORDER BY v", False),
+        ("SELECT value FROM t WHERE value['buyer'] > 9", False),
+        ("SELECT DISTINCT value FROM t", False),
+        ("SELECT max(value) FROM t", False),
+        ("SELECT max(COLUMNS('val.*')) FROM t", False),
+        ("SELECT * FROM (FROM t)", False),
+        ("CREATE OR REPLACE TEMP TABLE sales AS SELECT * FROM t", False),
+        ("COPY (SELECT value.buyer FROM t) TO '{directory}/sales.csv'", False),
+    ],
+)
+def test_a_union_is_json_only_if_a_plain_select_merely_shows_it(topic, tmp_path, statement, keeps_records):
+    schema = record(buyer=["long", record("Guest", name="string")], id="int")
+    topic.write(schema, *({"buyer": buyer, "id": 1} for buyer in (10, 9, {"name": "ann"})))
+    rows = topic.query(statement.format(directory=tmp_path))
+    assert ("ann" in str(rows)) == keeps_records
+    null_warning = "value.buyer of t is NULL for 1 value that is not a valid number."
+    assert topic.warnings == ([] if keeps_records else [null_warning])
