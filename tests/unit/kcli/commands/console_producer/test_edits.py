@@ -107,6 +107,9 @@ def test_an_edit_of_message_pack_changes_one_field():
     assert warnings == []
 
 
+TEXTS_DIFFER = "value and value_decoded differ. With this format, only an edit of value takes effect."
+
+
 @pytest.mark.parametrize(
     ("name", "data", "new_value", "new_data"),
     [
@@ -124,4 +127,10 @@ def test_an_edit_of_a_plain_value_is_sent_or_reported_as_ignored(name, data, new
     records, warnings = produced_records(lines, f"--value-format {name}")
     assert [record.value for record in records] == [data, *[new_data or data] * 2]
     assert records[0].warnings == ()
-    assert ["value_decoded is ignored" in warning for warning in warnings] == [True] * (new_data is None)
+    assert [TEXTS_DIFFER in warning for warning in warnings] == [True] * (new_data is None)
+
+
+def test_an_edit_of_the_raw_text_is_sent_and_not_reported_as_ignored():
+    (line,) = consumed_lines([Record(0, 0, None, b"old", ())], value_format=Format("text"))
+    records, warnings = produced_records([line.replace(b'"value":"old"', b'"value":"new"')], "--value-format text")
+    assert ([record.value for record in records], warnings) == ([b"new"], [TEXTS_DIFFER])
