@@ -373,6 +373,17 @@ def test_the_dry_run_of_execute_names_the_throttles_of_a_plan_that_copies_nothin
     assert "Would set" not in ann("execute PLAN --dry-run", a=[(1, 0)])[1]
 
 
+@pytest.mark.parametrize("line", ["cancel PLAN", "stop"])
+def test_a_dry_run_names_the_throttle_of_a_broker_that_is_down(story, ann, line):
+    story.topic("a", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    story.cluster.kill_broker(1)
+    assert ann(f"{line} --dry-run", a=[(1,)])[1].splitlines() == [
+        "Would clear the throttles on broker 0 and topic a.",
+        "Would keep the throttles on broker 1, because a broker that is down cannot be changed.",
+    ]
+
+
 def test_the_dry_run_of_a_rollback_names_the_throttles_that_depend_on_other_plans(story, ann):
     story.topic("a", (0,))
     story.topic("b", (0,))
