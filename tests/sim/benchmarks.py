@@ -20,7 +20,7 @@ from kcli.cli import run
 from kcli.client.model import NewTopic
 from kcli.perf import consumer_run, latency_run, log_offsets, produce_and_consume_run, producer_run, share_consumer_run
 from kcli_protocol.api_keys import ApiKey
-from kcli_protocol.messages import produce
+from kcli_protocol.messages import delete_topics, produce
 from kcli_protocol.records import batch, body, build
 from tests.sim.client import Broken
 from tests.sim.doors import BIRTH_MS
@@ -129,6 +129,15 @@ class BenchmarkCluster:
     def kill(self, broker):
         self._observe_leaders()  # clients may have read what it has stored since the last tick
         self.nodes.crash(broker)
+
+    def delete_topic(self):
+        """Delete the topic, and stop the application and the observation of its records."""
+        for task in self._tasks:
+            task.cancel()
+        request = delete_topics.DeleteTopicsRequest([delete_topics.DeleteTopicState(TOPIC)], [TOPIC], 5000)
+        client = self.nodes.client(1)
+        client.use_newest(ApiKey.DELETE_TOPICS)
+        self._tasks.append(self.loop.create_task(client.call(ApiKey.DELETE_TOPICS, request)))
 
     def mend(self):
         self.nodes.network.mend()

@@ -42,6 +42,14 @@ def test_an_idle_partition_of_a_dead_broker_fails_no_gate():
     assert (outcome.exit_code, warnings(outcome)) == (0, [])
 
 
+def test_a_deleted_topic_is_no_stall():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.start_application(0)
+        cluster.at(1, cluster.delete_topic)
+        outcome = cluster.kcli(f"{CONSUME} --duration 5s --latency --max-p99 1s")
+    assert (outcome.exit_code, warnings(outcome)) == (0, [])
+
+
 def test_a_fetch_that_waits_for_its_maximum_time_is_no_stall():
     with benchmark_cluster(TWO_PARTITIONS) as cluster:
         cluster.start_application(0)
