@@ -46,21 +46,26 @@ def chooser_between(named: ProtobufCodec, written: ProtobufCodec) -> ChooseCodec
     pairs = _message_pairs(named.descriptor, written.descriptor)
     fields = [pair for messages in pairs for pair in _field_pairs(*messages)]
     enums = [(ours.enum_type, theirs.enum_type) for ours, theirs in fields if ours.enum_type and theirs.enum_type]
-    members: list[tuple[Any, Any]] = [(ours.fields_by_name, theirs.fields_by_name) for ours, theirs in pairs]
-    members += [(ours.values_by_name, theirs.values_by_name) for ours, theirs in enums]
-    if any(_is_renumbered(ours, theirs) for ours, theirs in members):
+    # The name of an enum value is a record's value, so it must stay even if its number now has another name.
+    has_moved_values = any(_moved_names(ours.values_by_name, theirs.values_by_name) for ours, theirs in enums)
+    if has_moved_values or any(_is_renumbered(ours.fields_by_name, theirs.fields_by_name) for ours, theirs in pairs):
         return lambda payload: written
     if any(ours.type != theirs.type and ours.cpp_type not in _NOT_NUMBERS for ours, theirs in fields):
         return partial(_by_numbers, named, written)
     return lambda payload: named
 
 
+def _moved_names(named: Mapping[str, Any], written: Mapping[str, Any]) -> list[str]:
+    """Return the fields or enum values that both versions have, with different numbers."""
+    return [name for name in named if name in written and named[name].number != written[name].number]
+
+
 def _is_renumbered(named: Mapping[str, Any], written: Mapping[str, Any]) -> bool:
-    """Return whether a number has passed from one field or enum value to another, and both versions have both names.
+    """Return whether a number has passed from one field to another, and both versions have both names.
 
     A name that merely has a new number proves nothing: its field may have been renamed, and the name reused.
     """
-    moved_names = [name for name in named if name in written and named[name].number != written[name].number]
+    moved_names = _moved_names(named, written)
     return not {named[name].number for name in moved_names}.isdisjoint(written[name].number for name in moved_names)
 
 

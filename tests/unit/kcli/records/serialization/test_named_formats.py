@@ -71,7 +71,7 @@ STATES = [record(state=enum("NEW", "PAID")), record(state=enum("NEW", "CANCELLED
     [
         (*STATES, {"state": "PAID"}, {"state": "PAID"}),
         (record(a="long", b="long"), record(b="long", a="long"), {"a": 1, "b": 2}, {"a": 1, "b": 2}),
-        (record(old="long"), record(unrelated="string"), {"old": 1}, {"old": 1}),
+        (record(old="long"), record(unrelated="long"), {"old": 1}, {"old": 1}),
         (
             record(mail="string", at="long"),
             record(email=renamed("mail", "string"), at=time_type("millis")),
@@ -116,30 +116,40 @@ def test_an_older_avro_record_keeps_its_values_under_the_names_of_the_subject(ol
     ("old", "new", "datum", "shown"),
     [
         (record(a="string"), record(c=renamed("b", "string")), {"a": "x"}, {"c": "x"}),
-        (record(a=["null", array(OPENED)]), record(b=["null", array(OPENED)]), {"a": []}, {"b": []}),
-        (record(a=array("long")), record(b=array("string")), {"a": [1]}, {"a": [1]}),
-        (record(a=time_type("millis")), record(b=time_type("micros")), {"a": 0}, {"a": "1970-01-01T00:00:00.000Z"}),
-        (record(a="long"), record(inserted="long", b="long"), {"a": 1}, {"a": 1}),
-        (record(a="long", b="long"), record(inserted="long", a="long"), {"a": 1, "b": 2}, {"a": 1, "b": 2}),
+        (record(a=["null", array(OPENED)]), record(b=renamed("z", ["null", array(OPENED)])), {"a": []}, {"b": []}),
+        (record(a=array("long")), record(b=renamed("z", array("string"))), {"a": [1]}, {"a": [1]}),
+        (
+            record(a=time_type("millis")),
+            record(b=renamed("z", time_type("micros"))),
+            {"a": 0},
+            {"a": "1970-01-01T00:00:00.000Z"},
+        ),
+        (record(a="long"), record(inserted=renamed("z", "long"), b="long"), {"a": 1}, {"a": 1}),
+        (
+            record(a="long", b="long"),
+            record(inserted=renamed("z", "long"), a="long"),
+            {"a": 1, "b": 2},
+            {"a": 1, "b": 2},
+        ),
         (record(a="long", b="long"), record(c=renamed("b", "long"), d="long"), {"a": 1, "b": 2}, {"a": 1, "c": 2}),
     ],
     ids=["renamed twice", "nested type", "other type", "other unit", "other length", "moved", "alias first"],
 )
-def test_an_avro_field_without_an_alias_is_renamed_only_in_its_place(old, new, datum, shown):
+def test_an_avro_field_with_another_alias_is_renamed_only_in_its_place(old, new, datum, shown):
     assert by_subject(subject_with(old, new)).value(framing.prefix(1) + avro(old, datum)).value == shown
 
 
 @pytest.mark.parametrize(
     ("old", "new", "shown"),
     [
-        ("NEW PAYED", "NEW PAID", "PAID"),
+        ("NEW PAID", "NEW CANCELLED", "PAID"),
         ("NEW PAID", "NEW CANCELLED SETTLED", "PAID"),
         ("NEW PAID LOST", "NEW CANCELLED PAID", "PAID"),
         ("NEW PAID LOST", "NEW LOST FOUND", "PAID"),
         ("NEW PAID", "PAID NEW", "PAID"),
     ],
 )
-def test_an_avro_symbol_is_renamed_only_in_its_place(old, new, shown):
+def test_an_avro_symbol_is_the_one_that_was_written(old, new, shown):
     decoder = by_subject(subject_with(record(state=enum(*old.split())), record(state=enum(*new.split()))))
     assert decoder.value(framing.prefix(1) + b"\2").value == {"state": shown}
 
@@ -232,13 +242,13 @@ def test_a_reused_protobuf_name_does_not_take_the_values_of_the_renamed_field():
 @pytest.mark.parametrize(
     ("written", "named", "shown"),
     [
-        ("DONE = 1;", "SHIPPED = 1; DONE = 2;", "SHIPPED"),
+        ("PAID = 1;", "CANCELLED = 1; PAID = 2;", "PAID"),
         ("PAID = 1; LOST = 2;", "LOST = 1; PAID = 2;", "PAID"),
         ("PAID = 1; LOST = 2;", "CANCELLED = 1; PAID = 2; LOST = 3;", "PAID"),
     ],
-    ids=["reused name", "swapped", "shifted"],
+    ids=["inserted", "swapped", "shifted"],
 )
-def test_the_number_of_a_protobuf_enum_value_decides_unless_it_has_passed_to_another_value(written, named, shown):
+def test_a_protobuf_enum_value_with_a_new_number_keeps_its_name(written, named, shown):
     versions = [f"message A {{ E e = 1; }} enum E {{ NEW = 0; {values} }}" for values in (written, named)]
     decoder = by_subject(subject_with(*versions, schema_type=PROTOBUF))
     assert decoder.value(framing.prefix(1, [0]) + b"\x08\1").value == {"e": shown}
