@@ -5,7 +5,7 @@ The writer's version is used only where that would certainly give other values.
 """
 
 import math
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Set
 from functools import partial
 from typing import Any
 
@@ -51,7 +51,7 @@ def chooser_between(named: ProtobufCodec, written: ProtobufCodec) -> ChooseCodec
     if has_moved_values or any(_is_renumbered(ours.fields_by_name, theirs.fields_by_name) for ours, theirs in pairs):
         return lambda payload: written
     if any(ours.type != theirs.type and ours.cpp_type not in _NOT_NUMBERS for ours, theirs in fields):
-        return partial(_by_numbers, named, written)
+        return partial(_by_numbers, named, written, {field for pair in fields for field in pair})
     return lambda payload: named
 
 
@@ -69,23 +69,30 @@ def _is_renumbered(named: Mapping[str, Any], written: Mapping[str, Any]) -> bool
     return not {named[name].number for name in moved_names}.isdisjoint(written[name].number for name in moved_names)
 
 
-def _by_numbers(named: ProtobufCodec, written: ProtobufCodec, payload: bytes) -> ProtobufCodec:
+def _by_numbers(
+    named: ProtobufCodec, written: ProtobufCodec, shared_fields: Set[FieldDescriptor], payload: bytes
+) -> ProtobufCodec:
     """Choose the named version unless it changes a number, as an int32 does with a large int64. Raises Undecodable."""
-    named_numbers, written_numbers = (set(_numbers(codec.parse(payload)[0], ())) for codec in (named, written))
-    return named if named_numbers <= written_numbers else written
+    named_numbers, written_numbers = (
+        set(_numbers(codec.parse(payload)[0], (), shared_fields)) for codec in (named, written)
+    )
+    return named if named_numbers == written_numbers else written
 
 
-def _numbers(content: Any, path: tuple[int, ...]) -> Iterator[tuple[tuple[int, ...], float]]:
-    """Yield each number in a message or a field, with the field numbers that lead to it."""
+def _numbers(
+    content: Any, path: tuple[int, ...], fields: Set[FieldDescriptor]
+) -> Iterator[tuple[tuple[int, ...], float]]:
+    """Yield each number in these `fields` of a message or a field, with the field numbers that lead to it."""
     if isinstance(content, Message):
         for field, value in content.ListFields():
-            yield from _numbers(value, (*path, field.number))
+            if field in fields:
+                yield from _numbers(value, (*path, field.number), fields)
     elif isinstance(content, int | float):
         if content and not math.isnan(content):  # one version may omit a zero, and NaN is not equal to itself
             yield path, content
     elif not isinstance(content, str | bytes):
         for item in (*content, *content.values()) if isinstance(content, Mapping) else content:
-            yield from _numbers(item, path)
+            yield from _numbers(item, path, fields)
 
 
 def _message_pairs(named: Descriptor, written: Descriptor) -> set[tuple[Descriptor, Descriptor]]:

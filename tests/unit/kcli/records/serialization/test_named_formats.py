@@ -232,6 +232,15 @@ def test_a_protobuf_record_of_another_version_keeps_its_values(written, named, d
     assert (decoder.value(framing.prefix(1) + data).value, decoder.problems()) == (shown, [])
 
 
+@pytest.mark.parametrize(
+    ("size", "shown"), [(b"\7", {"size": 7}), (b"\x80\x80\x80\x80\x10", {"bytes": str(1 << 32), "added": 1})]
+)
+def test_a_narrower_protobuf_field_does_not_turn_a_large_number_into_zero(size, shown):
+    versions = ("message A { int64 bytes = 1; int32 added = 2; }", "message A { int32 size = 1; }")
+    decoder = by_subject(subject_with(*versions, schema_type=PROTOBUF))
+    assert decoder.value(framing.prefix(1, [0]) + b"\x08" + size + b"\x10\1").value == shown
+
+
 def test_a_reused_protobuf_name_does_not_take_the_values_of_the_renamed_field():
     versions = ("message A { int32 price = 2; }", "message A { int32 price_cents = 2; double price = 3; }")
     schemas = subject_with(*versions, schema_type=PROTOBUF)
