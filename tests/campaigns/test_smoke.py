@@ -6,6 +6,7 @@ import pytest
 
 from tests.campaigns import smoke
 from tests.campaigns.smoke import Part
+from tests.support.machines.systems import need_program
 
 
 def test_parts_after_a_failed_one_still_run_and_the_summary_lists_all(tmp_path, monkeypatch, capfd):
@@ -25,6 +26,12 @@ def test_parts_after_a_failed_one_still_run_and_the_summary_lists_all(tmp_path, 
         ("working", "passed", "no anomalies"),
     ]
     assert "To repeat: make smoke PART='broken'" in advice
+
+
+def test_a_part_fails_even_if_its_caller_tells_make_to_ignore_errors(tmp_path, monkeypatch):
+    (tmp_path / "Makefile").write_text("broken: ; exit 3\n")
+    monkeypatch.setenv("MAKEFLAGS", "i")
+    assert smoke.run_part("broken", Part(f"{need_program('make')} -C {tmp_path}"), tmp_path).status == smoke.FAILED
 
 
 def test_the_end_of_a_part_spares_the_other_processes_of_its_caller(tmp_path):

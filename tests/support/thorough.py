@@ -4,7 +4,10 @@ import os
 
 IS_THOROUGH = os.environ.get("THOROUGH") == "1"
 # The same code gets the same result, unless TEST_SEED is set. The nightly run sets it, to try new seeds and examples.
-TEST_SEED = int(os.environ.get("TEST_SEED") or 0)
+_SEED_TEXT = os.environ.get("TEST_SEED", "").strip() or "0"
+if not _SEED_TEXT.isdecimal():
+    raise SystemExit(f"TEST_SEED must be a whole number, such as 7, but is '{_SEED_TEXT}'.")
+TEST_SEED = int(_SEED_TEXT)
 # No test or campaign has a million seeds, so two values of TEST_SEED share none.
 FIRST_SEED = TEST_SEED * 1_000_000
 

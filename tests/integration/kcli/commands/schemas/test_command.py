@@ -115,6 +115,17 @@ def test_schemas_check_follows_the_subjects_compatibility_level(schemas):
     assert data == {"subject": "check", "compatibility": "BACKWARD", "former": "FORWARD"}
 
 
+def test_schemas_check_compares_with_the_specified_version(schemas):
+    schemas("compatibility versions --set forward")
+    schemas("register versions v1.avsc")
+    schemas("register versions breaking.avsc")
+    assert [schemas(f"check versions v1.avsc {option}")[2] for option in ("", "--version 1", "--version 2")] == [
+        1,
+        0,
+        1,
+    ]
+
+
 @pytest.mark.long
 def test_check_warns_of_a_changed_time_unit_and_rejects_an_invalid_default(schemas):
     for unit in ("millis", "micros"):
