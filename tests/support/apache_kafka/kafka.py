@@ -9,9 +9,10 @@ import os
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
+from kcli.system import locks
 from tests.support import ROOT
 from tests.support.servers.nodes import CLUSTER_ID, Node
 
@@ -84,20 +85,17 @@ def cache() -> Path:
 @functools.cache
 def libs(version: str = VERSION) -> Path:
     """The directory of a release's jars, fetched at the first call. Raises Unavailable."""
-    directory = cache() / f"kafka-{version}"
     names = ("kafka_2.13", "kafka-tools", "kafka-shell")
     coordinates = [
         *(f"org.apache.kafka:{name}:{version}" for name in names),
         RELOAD4J if _is_before_4(version) else LOG4J,
     ]
-    complete, has = directory / "complete", "\n".join(coordinates)
-    if not complete.exists() or complete.read_text() != has:
-        _fetch(directory / "libs", *coordinates)
-        for name, target, level in (("tools", "SYSTEM_ERR", "WARN"), ("broker", "SYSTEM_OUT", "INFO")):
-            (directory / f"{name}.xml").write_text(LOGGING.format(target=target, level=level))
-        (directory / "broker.properties").write_text(LOGGING_BEFORE_4)
-        complete.write_text(has)
-    return directory / "libs"
+    logging_configs = {
+        "tools.xml": LOGGING.format(target="SYSTEM_ERR", level="WARN"),
+        "broker.xml": LOGGING.format(target="SYSTEM_OUT", level="INFO"),
+        "broker.properties": LOGGING_BEFORE_4,
+    }
+    return _cached_libs(f"kafka-{version}", coordinates, logging_configs)
 
 
 def _is_before_4(version: str) -> bool:
@@ -119,20 +117,28 @@ def clients_jar(version: str = VERSION) -> Path:
 @functools.cache
 def streams_libs() -> Path:
     """The directory of the jars of Kafka Streams, fetched at the first call. Raises Unavailable."""
-    directory = cache() / f"kafka-streams-{VERSION}"
-    if not (directory / "complete").exists():
-        _fetch(directory / "libs", STREAMS)
-        (directory / "complete").write_text(STREAMS)
-    return directory / "libs"
+    return _cached_libs(f"kafka-streams-{VERSION}", [STREAMS], {})
 
 
 @functools.cache
 def spring_libs() -> Path:
     """The directory of the jars of Spring for Apache Kafka, fetched at the first call. Raises Unavailable."""
-    directory = cache() / "spring-kafka"
-    if not (directory / "complete").exists():
-        _fetch(directory / "libs", SPRING)
-        (directory / "complete").write_text(SPRING)
+    return _cached_libs("spring-kafka", [SPRING], {})
+
+
+def _cached_libs(name: str, coordinates: Sequence[str], config_files: Mapping[str, str]) -> Path:
+    """Return the directory of these jars, which the first caller fetches while the others wait. Raises Unavailable."""
+    directory = cache() / name
+    directory.mkdir(parents=True, exist_ok=True)
+    complete, listing = directory / "complete", "\n".join(coordinates)
+    # Maven fails if another run copies the same jar. All runs share its local repository, and so they share one lock.
+    with locks.open_directory(str(cache())) as descriptor:
+        locks.lock(descriptor)
+        if not complete.exists() or complete.read_text() != listing:
+            _fetch(directory / "libs", *coordinates)
+            for file_name, text in config_files.items():
+                (directory / file_name).write_text(text)
+            complete.write_text(listing)
     return directory / "libs"
 
 
