@@ -14,6 +14,7 @@ def test_parts_after_a_failed_one_still_run_and_the_summary_lists_all(tmp_path, 
     parts = {
         "broken": Part("sh -c 'echo a record is lost; exit 3'"),
         "impossible": Part("false", lambda: pytest.skip("There is no Java here")),
+        "uninstalled": Part("no-such-program --version"),
         "working": Part("echo no anomalies"),
     }
     assert smoke.run_parts(parts) == 1
@@ -23,6 +24,7 @@ def test_parts_after_a_failed_one_still_run_and_the_summary_lists_all(tmp_path, 
     assert [(*row.split()[:2], row.partition(" s  ")[2]) for row in rows] == [
         ("broken", "FAILED", "exit code 3"),
         ("impossible", "skipped", "There is no Java here"),
+        ("uninstalled", "skipped", "no-such-program is not on the PATH"),
         ("working", "passed", "no anomalies"),
     ]
     assert "To repeat: make smoke PART='broken'" in advice

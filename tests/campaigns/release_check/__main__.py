@@ -5,6 +5,7 @@ has passed without skipping anything. The logs and the passes are kept in build/
 """
 
 import argparse
+import shutil
 import signal
 import sys
 
@@ -20,12 +21,14 @@ def main() -> int:
     parser.add_argument("--list", action="store_true", help="only list the parts, with their estimated minutes")
     arguments = parser.parse_args()
     if unknown := [name for name in arguments.names if not select([name])]:
-        parser.error(f"no part is called {unknown[0]}; --list shows them")
+        parser.error(f"no part is called {unknown[0]}; they are {', '.join(PARTS)}")
     parts = select(arguments.names) if arguments.names else PARTS
     if arguments.list:
         for name, part in parts.items():
             print_result(f"{name:<24}{part.minutes:3} min  {part.command}")
         return 0
+    if not shutil.which("git"):
+        sys.exit("The release check lists its input files with git. Install git, or add it to the PATH.")
     # A background job ignores SIGINT, and so would the parts.
     for stop_signal in (signal.SIGINT, signal.SIGTERM):
         signal.signal(stop_signal, signal.default_int_handler)

@@ -45,7 +45,7 @@ class Runner:
             print_result("To continue, repeat the command.")
             return INTERRUPTED_EXIT_CODE
         if open_names:
-            print_result(f"To repeat the others: {smoke.make_command('release-check', open_names)}")
+            print_result(f"To repeat what has not passed: {smoke.make_command('release-check', open_names)}")
         return 1 if open_names else 0
 
     def _pass_file(self, part: ReleasePart) -> Path:
