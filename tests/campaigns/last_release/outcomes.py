@@ -13,6 +13,7 @@ NUMBER = r"(?<![\w.])-?\d+(?:,\d{3})*(?:\.\d+)?"
 # What differs between two runs in any case, and what takes its place.
 VARYING = {
     r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d[\d:.+]*Z?|\d\d:\d\d:\d\d[\d.]*": "TIME",
+    r"\[TIME,\d{3}\]": "[TIME]",  # Log4j puts a comma before the milliseconds
     r"\b\d{8}-\d{6}[\w-]*|\b1\d{9}(\d{3})?(\.\d+)?\b": "TIME",
     r"\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b": "ID",
     r"\b((?:console|perf|test)-[a-z-]+)[\d-]+": r"\1ID",

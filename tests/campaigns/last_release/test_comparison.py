@@ -55,6 +55,8 @@ def test_a_meaning_is_the_same_for_all_names_of_a_command():
         ("e2e-latency lat", shown(LATENCY), shown(LATENCY.replace("4", "7")), []),
         ("e2e-latency lat", shown(LATENCY), shown("Throughput: 35.0 records/s"), ["figures"]),
         ("perf produce", shown("20 records sent"), shown("19 records sent"), ["figures"]),
+        ("topics", shown("[2027-01-03 15:20:07,203] ERROR 3"), shown("[2027-01-03 15:20:08,201] ERROR 3"), []),
+        ("topics", shown("[2027-01-03 15:20:07,203] ERROR 3"), shown("[2027-01-03 15:20:07,203] ERROR 4"), ["figures"]),
         ("undo", shown("Undo it? [y/N]: y"), shown("Done"), ["prompts"]),
         ("undo", shown("Done"), shown("Done", code=1), ["exit code"]),
         ("undo", shown("Done"), shown("Done", changes=["DeleteTopics name=orders"]), ["changes"]),
