@@ -147,6 +147,7 @@ class Recorder(Observer):
         self._broker = broker
         self._changes = set[str]()
         self._produced = Counter[str]()
+        self._sent_batches = set[tuple]()
         self._committed: dict[str, int] = {}
 
     def changes(self) -> set[str]:
@@ -161,8 +162,8 @@ class Recorder(Observer):
             self._changes.add(request.name)
         elif request.name == "Produce":
             for topic in request.message.topic_data:
-                headers = (header for data in topic.partition_data for _, header in batch.headers(data.records))
-                self._produced[self._name_of(topic)] += sum(header.last_offset_delta + 1 for header in headers)
+                for data in topic.partition_data:
+                    self.count_records(self._name_of(topic), data.index, data.records)
         elif request.name == "OffsetCommit":
             for topic in request.message.topics:
                 for partition in topic.partitions:
@@ -171,6 +172,15 @@ class Recorder(Observer):
         else:
             self._changes.update(f"{request.name} {' '.join(row)}" for row in _rows(request.message))
         return forward()
+
+    def count_records(self, topic: str, partition: int, records: bytes) -> None:
+        """Count an idempotent producer's batch once, as the broker does, however often it is retried."""
+        for _, header in batch.headers(records):
+            count = header.last_offset_delta + 1
+            identity = (topic, partition, header.producer_id, header.producer_epoch, header.base_sequence, count)
+            if header.producer_id < 0 or identity not in self._sent_batches:
+                self._produced[topic] += count
+            self._sent_batches.add(identity)
 
     def _name_of(self, topic) -> str:
         return topic.name or self._broker.image.topic_names[topic.topic_id]

@@ -2,10 +2,13 @@
 
 import pytest
 
+from kcli_protocol.records.batch import Record
+from kcli_protocol.records.build import build
 from tests.campaigns.last_release import differences, guides, outcomes
 from tests.campaigns.last_release.differences import Difference, Intended
 from tests.campaigns.last_release.guides import Transcript
 from tests.campaigns.last_release.outcomes import Outcome
+from tests.campaigns.last_release.runs import Recorder
 from tests.campaigns.last_release.versions import Caller, Line, Parse
 from tests.conformance.updates import LAST_RELEASE
 
@@ -79,6 +82,25 @@ def test_an_age_may_have_more_digits_and_so_less_padding():
 
 def test_a_benchmark_result_may_have_another_patch_version():
     assert kinds("perf produce --json", shown('"kcli": "1.0.0"'), shown('"kcli": "1.0.1"'), Caller.PIPE) == []
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "count"),
+    [
+        ((7, 0, 0), (7, 0, 0), 1),
+        ((7, 0, 0), (7, 0, 1), 2),
+        ((7, 0, 0), (7, 1, 0), 2),
+        ((7, 0, 0), (8, 0, 0), 2),
+        ((-1, -1, -1), (-1, -1, -1), 2),
+    ],
+)
+def test_only_the_retry_of_an_idempotent_producer_is_no_further_record(first, second, count):
+    recorder = Recorder(broker=None)
+    record = Record(0, 1000, b"ann", b"paid")
+    for producer_id, epoch, sequence in (first, second):
+        batch = build([record], producer_id=producer_id, producer_epoch=epoch, base_sequence=sequence)
+        recorder.count_records("orders", 0, batch)
+    assert recorder.changes() == {f"Produce {count} records to orders"}
 
 
 def test_a_guide_keeps_the_exit_code_of_each_step_and_its_end_state():
