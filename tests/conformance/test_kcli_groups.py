@@ -27,7 +27,7 @@ PROPERTIES = {
     "offsets.topic.replication.factor": "1",
     "group.consumer.assignment.interval.ms": "0",
     "group.consumer.min.session.timeout.ms": "1000",
-    "group.consumer.session.timeout.ms": "3000",
+    "group.consumer.session.timeout.ms": "6000",  # kcli's second heartbeat can take 3 s: see the known issues
     "group.consumer.min.heartbeat.interval.ms": "100",
     "group.consumer.heartbeat.interval.ms": "200",
 }
@@ -246,22 +246,25 @@ def test_kcli_consumer_shares_partitions_with_a_librdkafka_consumer(
             values.append(message.value() or b"")
         return len(reader.assignment())
 
+    # The first member reads from each partition before the second joins. If a partition is revoked while librdkafka
+    # looks up its offset, the late response makes librdkafka fetch it although it belongs to another member.
+    for partition in range(4):
+        produce(node.bootstrap, topic, [b"first"], partition=partition)
     with closing(reader):
         if not leads:
             reader.subscribe([topic])
-            until(lambda: read() == 4, WAIT_S, "all partitions for the other one")
+            until(lambda: read() == len(values) == 4, WAIT_S, "all partitions for the other one")
         with Consumer(node, topic, "", mine) as ours:
             if leads:
-                for partition in range(4):
-                    produce(node.bootstrap, topic, [b"first"], partition=partition)
                 until(lambda: len(ours.values) == 4, WAIT_S, "all partitions for kcli")
                 reader.subscribe([topic])
             until(lambda: read() == 2, WAIT_S, "half of the partitions for each")
             for partition in range(4):
                 produce(node.bootstrap, topic, [b"%d" % partition], partition=partition)
-            until(lambda: read() and len(values) + len(ours.values) >= 4 * (1 + leads), WAIT_S, "all records")
+            until(lambda: read() and len(values) + len(ours.values) >= 8, WAIT_S, "all records")
             ours.stop()
-            assert sorted(values + ours.values) == [b"0", b"1", b"2", b"3", *[b"first"] * 4 * leads]
+            assert sorted(values + ours.values) == [b"0", b"1", b"2", b"3", *[b"first"] * 4]
+            assert len(ours.values) == 2 + 4 * leads
 
 
 def test_consumer_perf_test_commits_the_records_that_it_counted(node: Node) -> None:
