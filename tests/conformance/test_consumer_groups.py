@@ -88,13 +88,10 @@ def test_regex_subscription_picks_up_new_topics(broker: Node) -> None:
 def test_librdkafka_takes_over_the_partitions_of_a_killed_java_consumer(broker: Node) -> None:
     topic = create_topic(broker.bootstrap, partitions=4)
     group = f"g-{topic}"
-    how = ("--topic", topic, "--group", group, "--command-property", "group.protocol=consumer")
-    try:
-        command = kafka.tool_command("console-consumer", "--bootstrap-server", broker.bootstrap, *how)
-    except kafka.Unavailable as error:
-        pytest.skip(str(error))
     with closing(Member(broker.bootstrap, topic, group)) as a:
         until(lambda: shared(4, a), WAIT_S, "one consumer to own all")
+        how = ("--topic", topic, "--group", group, "--command-property", "group.protocol=consumer")
+        command = kafka.tool_command("console-consumer", "--bootstrap-server", broker.bootstrap, *how)
         theirs = subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         try:
             until(lambda: share(a) and len(a.partitions) == 2, WAIT_S, "the other to take its half")
