@@ -92,6 +92,7 @@ class Player:
         """
         try:
             for step in program:
+                _wait_for_next_millisecond()
                 verb, *arguments = step.split()
                 result = getattr(self, verb)(**dict(argument.split("=") for argument in arguments))
                 self.results.append(result if isinstance(result, str) else (yield from result))
@@ -392,6 +393,15 @@ class Player:
 
     def _describe_batches(self, data: bytes) -> list[str]:
         return describe_batches(data, self._timeline, self._producer_names)
+
+
+def _wait_for_next_millisecond() -> None:
+    """Keep two steps from getting the same time from the broker's clock, as with LogAppendTime.
+
+    The first batch with the maximum timestamp would otherwise depend on the broker's speed.
+    """
+    start_ms = wall_clock_ms()
+    until(lambda: wall_clock_ms() > start_ms, TIMEOUT_S, "the next millisecond", step_s=0.001)
 
 
 def _only(items: Sequence[Any]) -> Any:
