@@ -9,7 +9,6 @@ equal the manifest, or be as before; no throttle is left; and the journal has on
 import argparse
 import json
 import os
-import re
 import subprocess
 import sys
 import tempfile
@@ -22,15 +21,7 @@ from tests.support.servers.nodes import OPEN_WITH_ACLS
 from tests.support.workloads.clients import produce
 
 TOPICS, USERS, MAX_KILLS, SECONDS = 12, 6, 6, 600
-BATCH_SIZE = 4
-PACE = ("--yes", "--throttle", "1MB", "--batch-size", str(BATCH_SIZE), "--interval", "50")
-# The only failure that is counted instead of ending the campaign. docs/known-issues.md describes it.
-STOP_FOR_OWN_REASSIGNMENT = re.compile(
-    r"Resuming the unfinished run \S+\n"
-    r"Somebody else has changed the cluster since the plan was made:\n"
-    r"(  topic \w+: replicas was [\d.]+, and is now \d\.\.\d\n)+"
-    r"Stopped after 0 of "
-)
+PACE = ("--yes", "--throttle", "1MB", "--batch-size", "4", "--interval", "50")
 
 
 def random_manifest(rng: Random) -> dict:
@@ -61,7 +52,6 @@ class Campaign:
             "PASSWORD": "sesame",
         }
         self.kills = 0
-        self.known_stops = 0
 
     def start(self, *words: str) -> subprocess.Popen:
         command = [sys.executable, "-m", "kcli", *words]
@@ -77,21 +67,6 @@ class Campaign:
     def history(self) -> list[dict]:
         return json.loads(self.kcli("manifest", "history", "--output", "json"))["changes"]
 
-    def count_known_stop(self, exit_code: int, error: str) -> None:
-        assert STOP_FOR_OWN_REASSIGNMENT.match(error), f"exit {exit_code}\n{error}"
-        assert exit_code == 1
-        self.known_stops += 1
-
-    def finish(self, *words: str) -> None:
-        """Run a command to its end. The known fault can stop it once for each partition that is still moving."""
-        for _ in range(BATCH_SIZE):
-            process = self.start(*words)
-            _, error = process.communicate(timeout=SECONDS)
-            if not process.returncode:
-                return
-            self.count_known_stop(process.returncode, error)
-        self.kcli(*words)
-
     def run_with_kills(self, *words: str) -> None:
         """Kill a kcli command several times, then let it finish, and check that it left nothing behind.
 
@@ -102,12 +77,11 @@ class Campaign:
             with self.start(*words) as process:
                 progress = "".join(process.stderr.readline() for _ in range(self.rng.randint(1, 4)))
                 try:
-                    if process.wait(self.rng.uniform(0, 0.05)):
-                        self.count_known_stop(process.returncode, progress + process.stderr.read())
+                    assert process.wait(self.rng.uniform(0, 0.05)) == 0, progress + process.stderr.read()
                 except subprocess.TimeoutExpired:
                     process.kill()
                     self.kills += 1
-        self.finish(*words)
+        self.kcli(*words)
         assert [entry["outcome"] for entry in self.history()[entries:]] == ["done"]
         with admin_of(self.cluster) as admin:
             assert not admin.list_partition_reassignments()
@@ -137,8 +111,7 @@ def main() -> int:
         campaign = Campaign(cluster, Path(directory), args.seed)
         for number in range(1, args.rounds + 1):
             campaign.round(undo=number % 2 == 0)
-            counts = f"{campaign.kills} kills and {campaign.known_stops} stops by the known fault"
-            sys.stdout.write(f"Round {number} is right, after {counts} so far.\n")
+            sys.stdout.write(f"Round {number} is right, after {campaign.kills} kills so far.\n")
             sys.stdout.flush()
     return 0
 
