@@ -75,10 +75,10 @@ GUARD_TESTS = tuple(sorted({test.partition("::")[0] for bug in BUGS for test in 
 
 # Each directory of tests with its shards, the minutes of one, and what it reads. `tests-other` has the remaining files.
 TEST_DIRECTORIES = {
-    "unit": (2, 8, TEST_DATA),
-    "integration": (1, 8, TEST_DATA),
-    "sim": (3, 8, ("docs/reference/",)),
-    "conformance": (2, 10, TEST_DATA),
+    "unit": (2, 4, TEST_DATA),
+    "integration": (1, 10, TEST_DATA),
+    "sim": (3, 4, ("docs/reference/",)),
+    "conformance": (2, 4, TEST_DATA),
     "campaigns": (2, 10, EVERYTHING),
 }
 OTHER_TESTS = " ".join(["tests", *(f"--ignore tests/{name}" for name in TEST_DIRECTORIES)])
@@ -100,25 +100,25 @@ PARTS = {
         2,
         campaign("safety_checks {shard}", 5, (*TEST_DATA, "tests/campaigns/reassignments/"), tests=GUARD_TESTS),
     ),
-    **split("interrupted-changes", 6, campaign("interrupted_changes {shard}", 9)),
-    **split("degraded-cluster", 4, campaign("degraded_cluster {shard}", 8, STAGE)),
-    "older-versions": campaign("degraded_cluster.older_versions", 10, STAGE),
-    "cluster-states": campaign("cluster_states", 4, STAGE),
-    "slow-responses": campaign("bad_links.slow_responses", 9, STAGE),
+    **split("interrupted-changes", 6, campaign("interrupted_changes {shard}", 8)),
+    **split("degraded-cluster", 4, campaign("degraded_cluster {shard}", 3, STAGE)),
+    "older-versions": campaign("degraded_cluster.older_versions", 4, STAGE),
+    "cluster-states": campaign("cluster_states", 2, STAGE),
+    "slow-responses": campaign("bad_links.slow_responses", 5, STAGE),
     # Every tenth seed has a larger cluster. A number of shards that has no common factor with 10 spreads them evenly.
-    **split("moves-plans", 3, campaign("reassignments --only plans {shard}", 10)),
-    **split("moves-maintenance", 3, campaign("reassignments --only maintenance {shard}", 9)),
-    "moves-reports": campaign("reassignments --only reports", 8),
-    "moves-guard": campaign("reassignments --only guard", 10),
+    **split("moves-plans", 3, campaign("reassignments --only plans {shard}", 6)),
+    **split("moves-maintenance", 3, campaign("reassignments --only maintenance {shard}", 4)),
+    "moves-reports": campaign("reassignments --only reports", 2),
+    "moves-guard": campaign("reassignments --only guard", 1),
     # The same holds for the 18 entries of the simulator's mix of worlds.
-    **split("sim-worlds", 5, ReleasePart("python -m tests.sim --seeds 2000 {shard}", 6)),
+    **split("sim-worlds", 5, ReleasePart("python -m tests.sim --seeds 2000 {shard}", 4)),
     "chaos-faults": campaign(f"chaos --seconds 540 {CHAOS_SEED}", 11),
     "chaos-cloning": campaign(f"chaos.cloning --seed {FIRST_SEED}", 6),
     "chaos-copying": campaign(f"chaos.copying {CHAOS_SEED}", 3),
-    "chaos-exactly-once": campaign(f"chaos.exactly_once {CHAOS_SEED}", 5),
-    "chaos-manifests": campaign(f"chaos.manifests {CHAOS_SEED}", 3),
+    "chaos-exactly-once": campaign(f"chaos.exactly_once {CHAOS_SEED}", 2),
+    "chaos-manifests": campaign(f"chaos.manifests {CHAOS_SEED}", 2),
     "chaos-moving": campaign(f"chaos.moving {CHAOS_SEED}", 3),
-    "chaos-apply": campaign(f"chaos.moving --apply {CHAOS_SEED}", 2),
+    "chaos-apply": campaign(f"chaos.moving --apply {CHAOS_SEED}", 1),
     **split(
         "conformance",
         7,
@@ -129,22 +129,22 @@ PARTS = {
             requirement=need_kafka,
         ),
     ),
-    "differential-controller": campaign("differential --only controller", 6, requirement=need_kafka),
-    "differential-groups": campaign("differential --only groups", 5, requirement=need_kafka),
-    **split("differential-logs", 4, campaign("differential --only logs {shard}", 7, requirement=need_kafka)),
+    "differential-controller": campaign("differential --only controller", 1, requirement=need_kafka),
+    "differential-groups": campaign("differential --only groups", 1, requirement=need_kafka),
+    **split("differential-logs", 4, campaign("differential --only logs {shard}", 3, requirement=need_kafka)),
     **split(
         "kafka-releases",
         5,
         campaign(
             "kafka_releases {shard}",
-            10,
+            7,
             ("tests/campaigns/cluster_states/", "tests/campaigns/unfenced_broker.py", *GUIDES, *LINKS),
             requirement=need_kafka,
         ),
     ),
-    "degraded-kafka": campaign("degraded_cluster.releases", 5, STAGE, requirement=need_kafka),
-    "calibration": ReleasePart("python -m benchmarks.calibration", 5, BENCHMARKS, requirement=need_kafka),
-    "bench": ReleasePart("python -m benchmarks --smoke", 2, BENCHMARKS),
+    "degraded-kafka": campaign("degraded_cluster.releases", 2, STAGE, requirement=need_kafka),
+    "calibration": ReleasePart("python -m benchmarks.calibration", 12, BENCHMARKS, requirement=need_kafka),
+    "bench": ReleasePart("python -m benchmarks --smoke", 5, BENCHMARKS),
     "paced-producer": ReleasePart("python -m benchmarks.paced_producer --smoke", 1, BENCHMARKS),
     # The part `lint` has run the linters. Whatever the imitation skips, the parts `tests` have run on Linux.
     **split(
@@ -164,21 +164,21 @@ PARTS = {
         expected_skips="need PowerShell",
     ),
     "browser": ReleasePart(
-        "python -m pytest -rfEs --timeout 600 tests/browser", 5, tests=("tests/browser/",), requirement=find_chromium
+        "python -m pytest -rfEs --timeout 600 tests/browser", 4, tests=("tests/browser/",), requirement=find_chromium
     ),
     **split(
         "hosts",
         2,
         ReleasePart(
             "python -m pytest -rfEs tests/hosts {shard}",
-            12,
+            10,
             ("docs/guides/",),
             ("tests/hosts/",),
             hosts.need_privileges,
         ),
     ),
     "containers": ReleasePart(
-        "python -m pytest -rfEs tests/containers", 5, ("README.md",), ("tests/containers/",), image.need_privileges
+        "python -m pytest -rfEs tests/containers", 2, ("README.md",), ("tests/containers/",), image.need_privileges
     ),
 }
 
