@@ -49,6 +49,7 @@ RELEASES = {
     "1.0.1": "15de8bfc",
     "1.1.0": "3cbaa157",
     "1.1.1": "7147d2afd",
+    "1.2.0": "efbacae96",
 }
 LAST_RELEASE = [*RELEASES][-1]
 BEFORE_CHANGES = (
