@@ -167,6 +167,37 @@ def test_a_subject_reads_the_ids_of_another_registry():
     assert (values, decoder.problems(), schemas.requests) == ([{"id": 7, "n": 2}] * 6, [], 4)
 
 
+DAY_KEY = record("db.days.Key", day={"type": "int", "logicalType": "date"})
+ORDER_KEY = record("db.orders.Key", order="int")
+DAY = {"day": "1970-01-02"}
+
+
+@pytest.mark.parametrize(
+    ("of_id", "named", "shown"),
+    [
+        (DAY_KEY, ORDER_KEY, {"order": 1}),
+        (DAY_KEY, record("db.orders.Key", order="int", line="int"), DAY),
+        (DAY_KEY, ORDER_KEY | {"name": "db.days.Key"}, DAY),
+        (DAY_KEY, ORDER_KEY | {"aliases": ["db.days.Key"]}, DAY),
+        (DAY_KEY | {"aliases": ["db.orders.Key"]}, ORDER_KEY, DAY),
+        (DAY_KEY, record("db.orders.Key", order=renamed("day", time_type("millis"))), {"order": DAY["day"]}),
+        (DAY_KEY, [DAY_KEY | {"name": "db.orders.Key"}], DAY),
+    ],
+    ids=["namesake", "no fit", "namespace", "alias", "writer's alias", "field alias", "union"],
+)
+def test_the_named_schema_reads_an_avro_record_that_shares_only_its_short_name(of_id, named, shown):
+    decoder = by_subject(subject_with(of_id, named))
+    values = [decoder.value(framing.prefix(1) + b"\2").value for _ in range(2)]
+    assert (values, decoder.problems()) == ([shown] * 2, [])
+
+
+def test_an_avro_version_with_a_new_namespace_does_not_exchange_its_fields():
+    old = record("bank.v1.Transfer", payer="string", payee="string")
+    decoder = by_subject(subject_with(old, record("bank.v2.Transfer", payee="string", payer="string")))
+    transfer = {"payer": "ann", "payee": "bob"}
+    assert decoder.value(framing.prefix(1) + avro(old, transfer)).value == transfer
+
+
 def test_the_named_subject_determines_the_registry_context_of_an_id(tmp_path):
     directory = SchemaDirectory(str(tmp_path))
     directory.add(SchemaVersion("t-value", 1, 1, Schema(AVRO, json.dumps(record(state=enum("A", "B"))))))
