@@ -45,10 +45,14 @@ def fingerprint(root: Path, part: ReleasePart) -> str:
     files = [(path, _file_hash(root / path, time_ns)) for path, time_ns in change_times(root, part).items()]
     # The name of each such directory has the version of its library.
     libraries = sorted({path.name for directory in sys.path for path in Path(directory).glob("*.*-info")})
-    variables = sorted((name, value) for name, value in os.environ.items() if VARIABLE.fullmatch(name))
     interpreter = sys.version, sys.prefix, platform.platform()
-    inputs = part.command, part.expected_skips, TEST_SEED, files, libraries, variables, interpreter
-    return hashlib.sha256(repr(inputs).encode()).hexdigest()
+    return hashlib.sha256(repr((invocation(part), files, libraries, interpreter)).encode()).hexdigest()
+
+
+def invocation(part: ReleasePart) -> str:
+    """Return a hash of how the part is started, which decides what it checks."""
+    variables = sorted((name, value) for name, value in os.environ.items() if VARIABLE.fullmatch(name))
+    return hashlib.sha256(repr((part.command, part.expected_skips, TEST_SEED, variables)).encode()).hexdigest()
 
 
 @cache

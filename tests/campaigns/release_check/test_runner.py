@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+from tests.campaigns.release_check.history import commits_since
 from tests.campaigns.release_check.parts import ReleasePart
 from tests.campaigns.release_check.runner import Runner
 from tests.support import ROOT
@@ -23,7 +24,8 @@ from tests.campaigns.release_check.parts import ReleasePart
 
 __main__.ROOT = root = pathlib.Path(sys.argv.pop())
 script = f"if [ -p {root}/build/gate ]; then setsid cat > /dev/null {root}/build/gate & wait; fi"
-__main__.PARTS = {"first": ReleasePart("true", 1), "second": ReleasePart(f"sh -c '{script}'", 1)}
+__main__.PARTS.clear()
+__main__.PARTS.update(first=ReleasePart("true", 1), second=ReleasePart(f"sh -c '{script}'", 1))
 sys.exit(__main__.main())
 """
 
@@ -41,8 +43,8 @@ def checkout(tmp_path):
 def check(checkout, capfd):
     """Run parts, and return the exit code and the rows of the table without their seconds."""
 
-    def run(**parts):
-        exit_code = Runner(checkout).run(parts)
+    def run(since=None, **parts):
+        exit_code = Runner(checkout, commits_since(checkout, since) if since else ()).run(parts)
         rows = capfd.readouterr().out.partition("Summary:\n")[2].partition("\n\n")[0].splitlines()
         return exit_code, [(" ".join(row.partition(" s  ")[0].split()[:-1]), row.partition(" s  ")[2]) for row in rows]
 
@@ -105,8 +107,104 @@ def test_a_pass_does_not_count_if_the_source_is_edited_before_the_run_ends(check
     assert rows[0] == ("first not run", "an input has changed since it passed")
 
 
-def complete_run(checkout, test_seed):
-    command = [sys.executable, "-c", INTERRUPTIBLE_RUN, checkout]
+def git(checkout, *arguments):
+    identity = ["-c", "user.name=test", "-c", "user.email=test@example.org", "-c", "commit.gpgsign=false"]
+    return subprocess.check_output(["git", *identity, *arguments], cwd=checkout, text=True).strip()
+
+
+def commit(checkout, text, file="source.py"):
+    (checkout / file).write_text(text)
+    git(checkout, "add", ".")
+    git(checkout, "commit", "--quiet", "--message", text)
+    return git(checkout, "rev-parse", "HEAD")[:9]
+
+
+def ran(name):
+    return f"{name} passed", "ok"
+
+
+def accepted(name, commit):
+    return f"{name} passed", f"at {commit}, with other inputs"
+
+
+def test_since_accepts_the_passes_of_that_commit_and_of_later_ones(check, checkout):
+    moves, chaos, lint, sim = (shell(f"echo ok # {name}") for name in ("moves", "chaos", "lint", "sim"))
+    commit(checkout, "older")
+    check(moves=moves)
+    first = commit(checkout, "first")
+    check(chaos=chaos, lint=lint)
+    second = commit(checkout, "second")
+    check(sim=sim)
+    commit(checkout, "the fix")
+    assert check(since=first, moves=moves, chaos=chaos, lint=lint, sim=sim) == (
+        0,
+        [ran("moves"), accepted("chaos", first), ran("lint"), accepted("sim", second)],
+    )
+    assert check(chaos=chaos) == (0, [ran("chaos")])
+
+
+def test_since_accepts_a_pass_that_was_remembered_at_that_commit(check, checkout):
+    commit(checkout, "first")
+    check(chaos=shell("echo ok"))
+    second = commit(checkout, "A page that it does not read.", "README.md")
+    check(chaos=shell("echo ok"))
+    commit(checkout, "the fix")
+    assert check(since=second, chaos=shell("echo ok")) == (0, [accepted("chaos", second)])
+
+
+@pytest.mark.parametrize("file", ["source.py", "untracked.py"])
+def test_since_accepts_no_pass_with_uncommitted_edits(check, checkout, file):
+    first = commit(checkout, "first")
+    (checkout / file).write_text("an experiment")
+    check(chaos=shell("echo ok"))
+    commit(checkout, "the fix")
+    assert check(since=first, chaos=shell("echo ok")) == (0, [ran("chaos")])
+
+
+def test_since_accepts_no_pass_of_another_branch(check, checkout):
+    first = commit(checkout, "first")
+    abandoned = commit(checkout, "abandoned")
+    check(chaos=shell("echo ok"))
+    git(checkout, "reset", "--quiet", "--hard", first)
+    commit(checkout, "the fix")
+    assert check(since=first, chaos=shell("echo ok")) == (0, [ran("chaos")])
+    assert commits_since(checkout, abandoned) == commits_since(checkout, "no-such-commit") == []
+
+
+def test_since_accepts_no_pass_that_has_checked_something_else(check, checkout, monkeypatch):
+    first = commit(checkout, "first")
+    with monkeypatch.context() as patch:
+        patch.setenv("PYTEST_ADDOPTS", "-k nothing")
+        check(tests=shell("echo ok"))
+    check(sim=shell("echo one seed"))
+    commit(checkout, "the fix")
+    assert check(since=first, tests=shell("echo ok")) == (0, [ran("tests")])
+    assert check(since=first, sim=shell("echo ok; true")) == (0, [ran("sim")])
+
+
+def test_a_failure_cancels_the_passes_before_it(check, checkout):
+    """Going back to the commit that has passed does not revive its pass."""
+    part = shell(f"grep -qv broken {checkout}/source.py && echo ok")
+    first = commit(checkout, "first")
+    check(chaos=part)
+    second = commit(checkout, "broken")
+    assert check(chaos=part)[0] == 1
+    git(checkout, "checkout", "--quiet", first)
+    assert check(chaos=part)[0] == 0
+    git(checkout, "checkout", "--quiet", second)
+    assert check(since=first, chaos=part) == (1, [("chaos FAILED", "exit code 1")])
+
+
+def test_a_named_part_needs_a_pass_with_the_present_inputs(checkout):
+    first = commit(checkout, "first")
+    complete_run(checkout, "1")
+    commit(checkout, "the fix")
+    assert f"[1/2] first: passed at {first}\n" in complete_run(checkout, "1", "--since", first)
+    assert "[1/1] first, about 1 min" in complete_run(checkout, "1", "--since", first, "first")
+
+
+def complete_run(checkout, test_seed, *arguments):
+    command = [sys.executable, "-c", INTERRUPTIBLE_RUN, *arguments, checkout]
     return subprocess.check_output(command, cwd=ROOT, env={**os.environ, "TEST_SEED": test_seed}, text=True)
 
 
