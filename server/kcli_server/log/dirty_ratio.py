@@ -3,9 +3,14 @@
 Source: KIP-58 (min.compaction.lag.ms), KIP-354 (max.compaction.lag.ms).
 """
 
+import logging
+
 from kcli_protocol.records.batch import NO_TIMESTAMP
+from kcli_server.log.log_segment import LogSegment
 from kcli_server.log.partition_log import PartitionLog
 from kcli_server.model.log_configs import LONG_MAX
+
+logger = logging.getLogger(__name__)
 
 
 def dirty_from(log: PartitionLog, cleaned_to: int) -> int:
@@ -31,9 +36,24 @@ def clean_up_to(log: PartitionLog, start: int, timestamp_ms: int) -> int:
     if lag_ms > 0:
         for at, segment in enumerate(log.segments):
             is_dirty = segment.base < end and log.segments.end_of(at, log.leo) > start
-            if is_dirty and timestamp_ms - segment.max_timestamp[0] < lag_ms:
+            if is_dirty and segment.size and _age_ms(log, segment, timestamp_ms) < lag_ms:
                 end = segment.base
     return end
+
+
+def _age_ms(log: PartitionLog, segment: LogSegment, timestamp_ms: int) -> int:
+    """Return the age of a segment's newest record. Without timestamps, that is the age of its file.
+
+    A file whose time cannot be read counts as new, because compaction cannot be undone.
+    """
+    largest = segment.max_timestamp[0]
+    if largest >= 0:
+        return timestamp_ms - largest
+    try:
+        return timestamp_ms - log.files.disk.modified_ms(segment.log_path)
+    except OSError as error:
+        logger.warning("Not compacting %s and later segments, because its age is unknown: %s", segment.log_path, error)
+        return 0
 
 
 def is_changing(log: PartitionLog) -> bool:

@@ -125,6 +125,7 @@ def truncate_in_steps(log: LogToTruncate, removed: list[LogSegment]) -> Iterator
     producer_snapshots.drop(disk, log.path, log.leo + 1)
     first = log.segments[0].base
     producers = ProducerStateManager()
+    producers.loaded_write_ms = disk.modified_ms(active.log_path)
     snapshots = [offset for offset in producer_snapshots.offsets(disk, log.path) if offset >= first]
     start = producer_snapshots.load(disk, log.path, snapshots, log.leo, producers) or 0
     for _ in producer_state_replay.restore_recent_batches(log.segments, producers, start):

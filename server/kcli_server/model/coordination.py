@@ -6,12 +6,13 @@ committed. State without records (waiting requests, sessions, a rebalance in pro
 at once, and a failover loses it. It must stay valid if the records of the decision cannot be appended.
 """
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable, Iterator
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
 from kcli_protocol.values import value_class
 
 R_co = TypeVar("R_co", covariant=True)
+RECORD_OVERHEAD_BYTES = 16  # at most, besides the key and the value
 
 
 class Entry(NamedTuple):
@@ -19,6 +20,26 @@ class Entry(NamedTuple):
 
     key: bytes
     value: bytes | None
+
+    @property
+    def max_bytes(self) -> int:
+        """The most bytes that the record takes in an uncompressed batch."""
+        return RECORD_OVERHEAD_BYTES + len(self.key) + len(self.value or b"")
+
+
+def split_entries(entries: Iterable[Entry], max_bytes: int) -> Iterator[list[Entry]]:
+    """Split records into consecutive parts of at most `max_bytes`. A larger record is a part of its own."""
+    part: list[Entry] = []
+    size = 0
+    for entry in entries:
+        size += entry.max_bytes
+        if part and size > max_bytes:
+            yield part
+            part = []
+            size = entry.max_bytes
+        part.append(entry)
+    if part:
+        yield part
 
 
 class Now(NamedTuple):
@@ -70,17 +91,19 @@ class Cancel:
 class Decision(Generic[R_co]):
     """What a coordinator has decided about a request.
 
-    records   appended as one batch, all or none
-    response  sent when they are committed. None: the request waits, and a response follows later
-    effects   Timer and Cancel take effect at once, Respond at the commit. Other kinds are passed to the coordinator at
-              the commit. If the append fails, each Respond sends that error, and other kinds are dropped
-    producer  the batch becomes part of this producer's transaction
+    records    appended as one batch, all or none
+    response   sent when they are committed. None: the request waits, and a response follows later
+    effects    Timer and Cancel take effect at once, Respond at the commit. Other kinds are passed to the coordinator at
+               the commit. If the append fails, each Respond sends that error, and other kinds are dropped
+    producer   the batch becomes part of this producer's transaction
+    is_atomic  if false, the records take as many batches as they need, and a failure may leave only the first ones
     """
 
     records: tuple[Entry, ...]
     response: R_co
     effects: tuple[Any, ...] = ()
     producer: Producer | None = None
+    is_atomic: bool = True
 
 
 class Core(Protocol):

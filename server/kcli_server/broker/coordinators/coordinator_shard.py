@@ -36,7 +36,7 @@ from kcli_server.broker.partitions.log_flush import wait_until_flushed
 from kcli_server.broker.partitions.partition import Partition
 from kcli_server.log.batch_examination import ExamineBatch
 from kcli_server.log.partition_log import Appended, AppendOrigin, StorageFailed
-from kcli_server.model.coordination import Cancel, Core, Decision, Entry, Now, Producer, Respond, Timer
+from kcli_server.model.coordination import Cancel, Core, Decision, Entry, Now, Producer, Respond, Timer, split_entries
 from kcli_server.net.service import AfterWrite
 from kcli_server.ports import Clock
 
@@ -131,6 +131,12 @@ class CoordinatorShard(Generic[C]):
     @property
     def index(self) -> int:
         return self.partition.index
+
+    @property
+    def max_batch_bytes(self) -> int:
+        """The size of the largest batch that the partition accepts."""
+        configs = self.partition.log.configs
+        return min(configs.max_message_bytes, configs.segment_bytes)
 
     def now(self) -> Now:
         return Now(self._clock.now_ms(), self._clock.timestamp_ms())
@@ -263,9 +269,13 @@ class CoordinatorShard(Generic[C]):
 
         Raises Rejected if the records cannot be appended.
         """
+        append = append or self.partition.append
         try:
-            if decision.records:
-                self._write(decision.records, decision.producer, append or self.partition.append)
+            if not decision.is_atomic:
+                for entries in split_entries(decision.records, self.max_batch_bytes - batch.HEADER_SIZE):
+                    self._write(entries, decision.producer, append)
+            elif decision.records:
+                self._write(decision.records, decision.producer, append)
         except Rejected as error:
             self._perform(decision.effects, error)
             raise

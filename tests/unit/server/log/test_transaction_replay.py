@@ -1,9 +1,11 @@
-"""Indexes that an operator has removed are rebuilt with their aborted transactions."""
+"""Indexes that are removed or corrupt are rebuilt with their aborted transactions."""
 
+from collections.abc import Callable
 from random import Random
 
 import pytest
 
+from kcli_server.log import txn_index
 from kcli_server.log.log_loader import LogCheckpoint
 from kcli_server.log.partition_log import AppendOrigin, PartitionLog
 from tests.sim.disk import MemoryDisk
@@ -13,6 +15,8 @@ from tests.support.server_parts.logs import ABORT, COMMIT, DIRECTORY, NOW, idemp
 
 CLEAN = LogCheckpoint(clean=True)
 ABORTED = [(8, 2, 4, 3), (9, 3, 5, 6)]  # producer, first offset, marker's offset, last stable offset
+ZEROED_ENTRY = bytes(txn_index.ENTRY_BYTES)
+FIRST_TXN_INDEX = f"{DIRECTORY}/{0:020}.txnindex"
 
 
 def stopped_log() -> MemoryDisk:
@@ -53,9 +57,13 @@ def test_rebuilt_indexes_have_the_same_aborted_transactions(indexes: range, snap
     assert restarted(disk).aborted_transactions(0, 6) == ABORTED
 
 
-def test_no_crash_during_the_rebuild_loses_an_aborted_transaction() -> None:
+@pytest.mark.parametrize("is_zeroed", [False, True], ids=["removed", "zeroed"])
+def test_no_crash_during_the_rebuild_loses_an_aborted_transaction(is_zeroed: bool) -> None:
     disk, crashed_disks, rng = stopped_log(), list[MemoryDisk](), Random(0)
-    remove(disk, range(4, 5), "index")
+    if is_zeroed:
+        disk.replace(f"{DIRECTORY}/{4:020}.txnindex", ZEROED_ENTRY)
+    else:
+        remove(disk, range(4, 5), "index")
     disk.before = lambda operation, path: crashed_disks.extend(disk.crashed(rng, temper) for temper in Temper)
     restarted(disk)
     assert crashed_disks
@@ -80,3 +88,46 @@ def test_earlier_segments_are_read_only_for_markers_without_a_snapshot(base: int
     remove(disk, snapshots, ".snapshot")
     disk.fail(EIO, "read", "*[012].log")
     assert restarted(disk).aborted_transactions(0, 6) == ABORTED
+
+
+def log_with_four_aborts() -> MemoryDisk:
+    """One segment has the transactions of producer 0 at the offsets 0, 2, 4 and 6, each followed by its marker."""
+    disk = new_disk()
+    log = open_log(disk)
+    for sequence in range(4):
+        log.append(idempotent(0, sequence, transactional=True), 0, NOW)
+        log.append(marker(0, ABORT), 0, NOW, origin=AppendOrigin.COORDINATOR)
+    log.close()
+    return disk
+
+
+@pytest.mark.parametrize(
+    "corrupt",
+    [
+        pytest.param(lambda data: bytes(len(data)), id="only zeros"),
+        pytest.param(lambda data: ZEROED_ENTRY + data[len(ZEROED_ENTRY) :], id="zeros at the start"),
+        pytest.param(lambda data: data[:-16] + bytes(16), id="zeros at the end"),
+        pytest.param(lambda data: data + ZEROED_ENTRY, id="zeros after the end"),
+        pytest.param(lambda data: data[:-1], id="torn"),
+    ],
+)
+def test_a_corrupt_transaction_index_is_rebuilt_at_startup(corrupt: Callable[[bytes], bytes]) -> None:
+    disk = log_with_four_aborts()
+    intact = disk.read(FIRST_TXN_INDEX)
+    disk.replace(FIRST_TXN_INDEX, corrupt(intact))
+    assert [txn.first_offset for txn in restarted(disk).aborted_transactions(0, 8)] == [0, 2, 4, 6]
+    assert disk.read(FIRST_TXN_INDEX) == intact
+
+
+def test_a_zeroed_entry_within_a_transaction_index_does_not_hide_the_later_ones() -> None:
+    disk = log_with_four_aborts()
+    disk.open(FIRST_TXN_INDEX).pwritev([ZEROED_ENTRY], len(ZEROED_ENTRY))
+    assert [txn.first_offset for txn in restarted(disk).aborted_transactions(0, 8)][-2:] == [4, 6]
+
+
+def test_a_zeroed_index_of_a_segment_without_markers_is_rebuilt_only_once(caplog: pytest.LogCaptureFixture) -> None:
+    disk = stopped_log()
+    disk.replace(FIRST_TXN_INDEX, ZEROED_ENTRY)
+    for _ in range(2):
+        assert restarted(disk).aborted_transactions(0, 6) == ABORTED
+    assert caplog.text.count("Rebuilding the indexes of 1 segments") == 1
