@@ -7,6 +7,7 @@ import pytest
 
 from kcli_protocol import api
 from kcli_protocol.api_keys import ApiKey
+from kcli_protocol.messages import alter_partition_reassignments as reassignments
 from kcli_protocol.messages import fetch, produce
 from kcli_protocol.records import batch, build
 from kcli_server.metrics.pages import MAX_CONNECTIONS
@@ -99,6 +100,37 @@ def test_a_lost_replica_is_reported_by_the_leader_and_the_controller() -> None:
         three.nodes.launch(lost)
         await three.in_sync()
         assert (await scrape(three, leader)).value("kafka_server_replicamanager_isrexpands_total") >= 1
+
+    play(main, LISTENER)
+
+
+def test_a_replica_that_is_being_added_does_not_count_but_a_failure_during_the_move_does() -> None:
+    """Apache Kafka 4.4 reports these values. Source: KIP-352."""
+
+    async def main(three: Three) -> None:
+        async def reassign(*replicas: int) -> None:
+            topic = reassignments.ReassignableTopic("t", [reassignments.ReassignablePartition(0, [*replicas])])
+            client = three.nodes.client(1)
+            client.use_newest(ApiKey.ALTER_PARTITION_REASSIGNMENTS)
+            request = reassignments.AlterPartitionReassignmentsRequest(5000, topics=[topic])
+            await client.call(ApiKey.ALTER_PARTITION_REASSIGNMENTS, request)
+
+        async def values() -> list[float]:
+            await three.until(lambda: three.replica(1).partition_epoch == three.registration.partition_epoch)
+            metrics = await scrape(three, 1)
+            return [
+                metrics.value("kafka_server_replicamanager_reassigningpartitions"),
+                metrics.value("kafka_server_replicamanager_underreplicatedpartitions"),
+                metrics.value("kafka_cluster_partition_underreplicated", topic="t", partition="0"),
+                metrics.value("kafka_cluster_partition_replicascount", topic="t", partition="0"),
+            ]
+
+        await reassign(1, 2)
+        await three.gone(3)  # so that the next move cannot end
+        await reassign(1, 3)
+        assert await values() == [1, 0, 0, 2]
+        await three.gone(2)
+        assert await values() == [1, 1, 1, 2]
 
     play(main, LISTENER)
 

@@ -40,9 +40,14 @@ class _Totals:
             self.lag = max(self.lag, follower.leader_hw - partition.log.leo)
 
 
+def _replication_factor(partition: Partition) -> int:
+    """The replicas that a reassignment is adding do not count. Source: KIP-352."""
+    return 0 if partition.leader is None else partition.leader.replicas - len(partition.adding_replicas)
+
+
 def under_replicated(partition: Partition) -> int:
     leader = partition.leader
-    return 0 if leader is None else int(len(leader.isr) < leader.replicas)
+    return 0 if leader is None else int(len(leader.isr) < _replication_factor(partition))
 
 
 def under_min_isr(partition: Partition) -> int:
@@ -140,7 +145,7 @@ def _per_partition_metrics(partitions: list[Partition], tags: list[Tags]) -> Ite
     yield metric(
         f"{PARTITION},name=ReplicasCount",
         "Replicas of the partition; on its leader only.",
-        lambda partition: 0 if partition.leader is None else partition.leader.replicas,
+        _replication_factor,
     )
     yield metric(
         f"{PARTITION},name=InSyncReplicasCount",

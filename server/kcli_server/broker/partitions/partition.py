@@ -86,6 +86,7 @@ class Partition:
         self.leader_epoch = NO_EPOCH
         self.partition_epoch = -1
         self.in_sync = False  # according to the metadata
+        self.adding_replicas: tuple[NodeId, ...] = ()  # by a reassignment
         self.polls: dict[FetchWaiter, None] = {}
         # The fetches of these followers and consumers leave this partition out until something happens.
         self.idle_readers: dict[NodeId | SessionPartition, IdleState] = {}
@@ -138,6 +139,7 @@ class Partition:
         self.leader_id = registration.leader
         self.leader_epoch = registration.leader_epoch
         self.in_sync = node in registration.isr
+        self.adding_replicas = registration.adding_replicas
         self.partition_epoch = registration.partition_epoch
 
     def _lead(self, registration: Registration, node: NodeId, min_isr: int, max_lag_ms: int) -> None:
