@@ -10,7 +10,7 @@ from kcli.cluster.node_directory import PAUSED, RUNNING
 from kcli.command_line import argparse4j, dry_runs, options
 from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt, confirm
-from kcli.commands.cluster import cluster_directory
+from kcli.commands.cluster import clone, cluster_directory
 from kcli.commands.cluster.cluster_directory import (
     approve_change,
     cluster_under_test,
@@ -113,6 +113,7 @@ def reset(
     with cluster.locked():
         confirm(Prompt((), f"Delete {RESET_LOSSES}?", yes, asks=Caller.JSON_SCRIPT, where=cluster.path))
         revived = reset_cluster(cluster, timeout_s)
+        clone.forget_schemas(cluster)
         if initial_manifest:
             initial_manifest.fill(cluster)
     text = "".join(f"Node {node} runs again.\n" for node in revived)

@@ -110,6 +110,10 @@ class SchemaDirectory:
         """Add a schema whose subjects are unknown."""
         self.schemas.setdefault((schema.context, schema_id), schema)
 
+    def clear(self) -> None:
+        self.schemas.clear()
+        self.versions.clear()
+
     def save(self) -> None:
         """Write the index of the directory's subjects, versions and schemas. Raises Failure."""
         with_subject = {

@@ -1,6 +1,7 @@
 """kcli cluster up --from, kcli cluster pull: a local cluster with the records of another one, at the same offsets."""
 
 import functools
+import os
 from collections.abc import Sequence
 
 import click
@@ -19,7 +20,7 @@ from kcli.files.user_directories import CLONE_SCHEMAS
 from kcli.records.ranges import options as range_options
 from kcli.report import Report
 
-__all__ = ["Request", "clone_options", "fill", "pull", "report"]
+__all__ = ["Request", "clone_options", "fill", "forget_schemas", "pull", "report"]
 
 PULL_EXAMPLES = "kcli cluster pull\nkcli cluster pull --dir /backup/orders --limit-rate 20MB"
 
@@ -168,6 +169,19 @@ def fill(cluster: LocalCluster, request: Request, *, is_new: bool = False) -> Ou
             local.start_nodes(running)
             cluster.set_nodes_to_restart(())
         raise
+
+
+def forget_schemas(cluster: LocalCluster) -> None:
+    """Delete a clone's copies of schemas after a reset, since its registry will give their ids to other schemas.
+
+    A clone without a registry keeps them. The directory stays too, so that later pulls copy schemas again.
+    """
+    if cluster.has_file(CLONE_SCHEMAS) and any(local.read_node(node).registry_port for node in cluster.directories()):
+        from kcli.records.registry.directory import SchemaDirectory  # only clones need it
+
+        directory = SchemaDirectory(os.path.join(cluster.path, CLONE_SCHEMAS))
+        directory.clear()
+        directory.save()
 
 
 def report(cluster: LocalCluster, outcome: Outcome | None, text: str) -> Report:

@@ -23,7 +23,7 @@ from kcli.cluster.offline import pending_snapshot
 from kcli.commands.cluster import clone
 from kcli.commands.cluster.clone.plan import Origin, Request
 from kcli.errors import Failure
-from kcli.records.registry import AVRO, Reference, Schema, discovery
+from kcli.records.registry import AVRO, Reference, RegistryError, Schema, discovery
 from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE
 from kcli.records.serialization.decoder import record_decoder
@@ -306,6 +306,32 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     assert all(imported.version(subject) == registry.version(subject) for subject in imported.subjects())
     own_id = imported.register("own-value", Schema(AVRO, '"int"'))
     assert record_decoder(connection).value(prefix(own_id) + b"\x0e").value == 7
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("has_registry", [True, False])
+def test_a_reset_deletes_the_cloned_schemas_only_if_a_local_registry_reuses_their_ids(
+    kcli: Kcli, source: Broker, has_registry: bool
+) -> None:
+    topic = f"reset-{has_registry}"
+    registry = RegistryClient({"schema.registry.url": f"http://{source.properties['schema.registry.listener']}"})
+    source_id = registry.register(f"{topic}-value", Schema(AVRO, '"double"'))
+    with admin_of(source.bootstrap) as admin:
+        admin.create_topics([NewTopic(topic, 1)])
+    options = ["--topic", topic, "--port", 0, "--output", "json", *(["--schema-registry", 0] if has_registry else [])]
+    up = kcli("up", "--from", source.bootstrap, *options)
+    connection = Connection(parse_addresses(up.data["bootstrapServers"]), {})
+
+    assert kcli("reset", "--yes").code == 0
+
+    if has_registry:
+        assert kcli("up").code == 0
+        assert discovery.require_registry(connection).subjects() == []
+        with pytest.raises(RegistryError):
+            discovery.schema_source(connection).schema_by_id(source_id)
+        assert kcli("up", "--topic", topic).code == 0
+        assert discovery.require_registry(connection).subjects() == [f"{topic}-value"]
+    assert discovery.schema_source(connection).version(f"{topic}-value").id == source_id
 
 
 @pytest.mark.long
