@@ -15,7 +15,7 @@ from kcli.monitor.audit_log import STARTED, AuditedCommand, AuditLog
 from kcli.monitor.cluster_queries import ClusterQueries
 from kcli.monitor.command_runner import ASKING, Change, CommandRunner
 from kcli.monitor.forms import fix_command, form_command
-from kcli.monitor.forms.command import Fields, FormCommand
+from kcli.monitor.forms.command import Fields, FormCommand, option
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 
@@ -95,6 +95,8 @@ class CommandRequests:
             raise UsageError("Enter the password")
         if command.sends and command.stdin:
             command = command._replace(meaning=self._queries.check_record(command.sends, command.stdin))
+        if command.deletes and (topic_id := self._queries.topic_id(command.deletes)):
+            command = command._replace(confirmed=(*command.confirmed, *option("--topic-id", topic_id)))
         cluster = self._cluster
         # Records stay out of the audit log.
         line = command._replace(stdin=None).line(cluster.cluster_options)

@@ -68,6 +68,9 @@ def choose_topics(admin: Admin, request: AlterRequest | DeleteRequest) -> Chosen
         if choices[missing.word].internal:
             advice = "Specify the topic by its exact name."
             raise Failure(f"'{missing.word}' matches only internal topics", advice) from None
+        if topic_id and admin.describe_topics(choices[missing.word].names):
+            advice = f"The topic of this name does not have the id {topic_id}. It may have been recreated."
+            raise lookup.MissingTopic(missing.word, advice) from None
         raise
     finally:
         _warn_of_skipped(choices)

@@ -49,6 +49,7 @@ class FormCommand(NamedTuple):
     sends      the record in `stdin`, which is checked before the question
     resets     the group whose offsets it resets
     approved_context  the protected context whose name the user has typed
+    deletes    the topic that it deletes, unless that topic is recreated after the preview
     """
 
     words: Words
@@ -63,6 +64,7 @@ class FormCommand(NamedTuple):
     sends: OutgoingRecord | None = None
     resets: str | None = None
     approved_context: str | None = None
+    deletes: str | None = None
 
     def with_cluster_in_prompt(self, cluster: str) -> "FormCommand":
         """Return a copy of this command whose confirmation prompt mentions the cluster."""

@@ -45,7 +45,8 @@ def _create(fields: Fields) -> FormCommand:
 
 def _delete(fields: Fields) -> FormCommand:
     topic = topic_name(fields)
-    return previewed(("topics", "--delete", *option("--topic", topic)), f"Delete {topic} with its records?")
+    command = previewed(("topics", "--delete", *option("--topic", topic)), f"Delete {topic} with its records?")
+    return command._replace(deletes=topic)
 
 
 def _add_partitions(fields: Fields) -> FormCommand:

@@ -8,10 +8,11 @@ import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from kcli.client.connection import Connection, contexts
-from kcli.client.model import ConfigEntry, Synonym
+from kcli.client.model import ZERO_ID, ConfigEntry, Synonym
 from kcli.errors import Unreachable
 from kcli.monitor.application import Access, create_application
 from kcli.monitor.audit_log import AuditLog
+from kcli.monitor.cluster_queries import ClusterQueries
 from kcli.monitor.config_rows import configs, differing_configs
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.endpoints import Endpoints
@@ -407,3 +408,10 @@ def test_recreated_topic_does_not_show_the_configs_of_the_old_topic(script: Scri
     script("set orders retention.ms=2000")
     script.world.topics["orders"] = script.world.topics["orders"]._replace(id="AAAAAAAAAAAAAAAAAAABAg")
     assert retention() == ["2000"]
+
+
+def test_a_topic_has_no_id_if_it_is_missing_or_the_cluster_is_old(script, world, poll_loop, cluster):
+    queries = ClusterQueries(poll_loop, cluster)
+    assert (queries.topic_id("orders"), queries.topic_id("missing")) == (world.topics["orders"].id, None)
+    world.topics["orders"] = world.topics["orders"]._replace(id=ZERO_ID)
+    assert queries.topic_id("orders") is None
