@@ -18,7 +18,9 @@ from typing import NamedTuple
 from kcli.monitor.alert_rules import AlertNews
 
 DELIVERY_TIMEOUT_S = 30.0  # for each alert
-MAX_WAITING = 100  # undelivered alerts; beyond this, the oldest are dropped
+# Limits on a receiver's undelivered alerts, beyond which the oldest are dropped.
+MAX_QUEUED = 10_000  # one poll can raise an alert for each group or topic
+MAX_WAITING = 100  # after a failed delivery, since an alert that is always rejected blocks all later ones
 SENDER = (sys.executable, "-P", "-m", "kcli.monitor.alert_sender")
 
 
@@ -40,7 +42,7 @@ class AlertDelivery:
     def __init__(self, receiver: AlertReceiver, on_delivery: Callable[[AlertNews], None]) -> None:
         self.error: str | None = None  # of the last attempt; None: it succeeded
         self._receiver, self._on_delivery = receiver, on_delivery
-        self._waiting: deque[AlertNews] = deque(maxlen=MAX_WAITING)
+        self._waiting: deque[AlertNews] = deque(maxlen=MAX_QUEUED)
         self._run_requested, self._stopped = threading.Event(), threading.Event()
 
     def add(self, news: Sequence[AlertNews]) -> None:
@@ -67,6 +69,8 @@ class AlertDelivery:
                 _run_program(self._receiver.program, self._receiver.document(news))
             except Undelivered as reason:
                 self.error = f"{self._receiver.name}: {reason}"
+                while len(self._waiting) > MAX_WAITING:
+                    self._waiting.popleft()
                 return
             self.error = None
             self._on_delivery(news)

@@ -8,8 +8,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.doctor.plan.configs import OFFSETS_TOPIC
-from kcli.monitor.health_summary import has_no_controller, is_out_of_sync
+from kcli.monitor.health_summary import has_no_controller
 from kcli.monitor.state import ClusterState, Poll
 from kcli.text.units import format_duration
 
@@ -72,8 +71,9 @@ class AlertNews(NamedTuple):
 def find_conditions(rules: Iterable[AlertRule], state: ClusterState) -> Conditions:
     """The conditions of these rules that are true now."""
     partitions = state.poll.partitions
+    under_replicated = state.poll.under_replicated().values()
     partition_counts = {
-        OUT_OF_SYNC: (sum(map(is_out_of_sync, partitions)), "with replicas out of sync"),
+        OUT_OF_SYNC: (sum(partition.leader is not None for partition in under_replicated), "with replicas out of sync"),
         LEADERLESS: (sum(partition.leader is None for partition in partitions), "without a leader"),
     }
     conditions: Conditions = {}
@@ -95,7 +95,7 @@ def is_unknown(alert: Alert, poll: Poll) -> bool:
         broker = int(alert.about.partition(":")[0])
         return broker not in poll.disks and broker in poll.broker_ids
     if alert.when in (LAG, BEHIND) and alert.about not in poll.committed:
-        return bool(alert.about in poll.failed or poll.unresponsive or poll.leaderless(OFFSETS_TOPIC))
+        return poll.may_lack_group(alert.about)
     return False
 
 

@@ -60,7 +60,7 @@ def _partitions(before: Poll, after: Poll) -> Changes:
     got_leader = []
     new_leader = []
     fewer_in_sync = []
-    all_in_sync = []
+    more_in_sync = []
     for key in earlier.keys() & later.keys():
         old = earlier[key]
         new = later[key]
@@ -72,10 +72,13 @@ def _partitions(before: Poll, after: Poll) -> Changes:
             got_leader.append(key)
         elif old.leader != new.leader:
             new_leader.append(key)
-        if {*old.isr} - {*new.isr} and new.leader is not None:
+        # A replica that a reassignment has removed is no loss.
+        if {*old.isr}.intersection(new.replicas).difference(new.isr) and new.leader is not None:
             fewer_in_sync.append(key)
-        elif len(old.isr) < len(new.isr) == len(new.replicas):
-            all_in_sync.append(key)
+        elif len(old.isr) < len(new.isr):
+            more_in_sync.append(key)
+    recovered = before.under_replicated().keys() - after.under_replicated().keys() if more_in_sync else set()
+    all_in_sync = [key for key in more_in_sync if key[0] in recovered]
     return [
         *_partition_change(BAD, "without a leader", lost_leader),
         *_partition_change(GOOD, "with a leader again", got_leader),

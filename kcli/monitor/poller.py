@@ -15,11 +15,11 @@ from kcli.client.model.nodes import Quorum
 from kcli.client.model.results import broker_errors, successes
 from kcli.clock import wall_clock_ms
 from kcli.errors import BrokerError, Unreachable
-from kcli.groups import unread_records
 from kcli.groups.lookup import successful_results
 from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan.unread_records import LogPiece
 from kcli.monitor.broker_metrics import BrokerMetricsReader
+from kcli.monitor.oldest_records import OldestRecords
 from kcli.monitor.state import Disk, Poll
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
@@ -30,7 +30,7 @@ MAX_PARTITIONS_READ = 100  # partitions whose records a poll reads, for the grou
 REQUEST_TIMEOUT_MS = 5_000  # brokers that are down must not delay a poll, which also reports the other brokers
 SHORT_TIMEOUT_MS = 2_000  # for the quorum, and for the disks of each broker
 Failed = dict[FailedItem, BrokerError]
-NOTHING_READ: tuple[tuple[int, ...], list[LogPiece]] = ((), [])
+NOTHING_READ: tuple[tuple[int, ...], list[LogPiece]] = ((), [])  # unused; it remains for code that imports it
 
 
 class Poller:
@@ -43,7 +43,7 @@ class Poller:
         self._topic_ids: Mapping[str, str | None] = {}
         self._configs: Mapping[str, tuple[ConfigEntry, ...]] = {}
         self._starts: Mapping[TopicPartition, int] = {}
-        self._pieces: dict[TopicPartition, tuple[tuple[int, ...], list[LogPiece]]] = {}
+        self._oldest_records = OldestRecords(admin)
 
     def poll(self) -> Poll:
         """Read the state of the cluster.
@@ -63,6 +63,7 @@ class Poller:
         live_brokers = [broker for broker in cluster.brokers if not broker.fenced]
         wait_for_traffic = self._broker_metrics.request(live_brokers, started_ms)
         topics = admin.describe_topics()
+        moves = _moves(admin)  # right after the topics, whose replicas they explain
         self._forget_replaced_topics(topics)
         led = [
             TopicPartition(topic.name, partition.id)
@@ -76,7 +77,6 @@ class Poller:
         ends = _offsets(admin, led, LATEST, failed)
         self._refresh_slow_values(admin, topics, partitions=led, ends=ends, clock_ms=clock_ms, failed=failed)
         quorum, quorum_unavailable = _quorum(admin)
-        moves = _moves(admin)
         disks, sizes, copied = _disks(admin, [broker.id for broker in live_brokers], topics, moves or (), failed)
         return Poll(
             at_ms=wall_clock_ms(),
@@ -102,9 +102,9 @@ class Poller:
     def _forget_replaced_topics(self, topics: Iterable[Topic]) -> None:
         """Discard the cached configs, log start offsets and records if a topic was deleted or recreated."""
         topic_ids = {topic.name: topic.id for topic in topics}
-        if any(topic_ids.get(name) != topic_id for name, topic_id in self._topic_ids.items()):
+        if replaced := {name for name, topic_id in self._topic_ids.items() if topic_ids.get(name) != topic_id}:
             self.forget_slow_values()
-            self._pieces = {}
+            self._oldest_records.forget_topics(replaced)
         self._topic_ids = topic_ids
 
     def _refresh_slow_values(
@@ -123,30 +123,11 @@ class Poller:
             self._slow_poll_at = clock_ms
 
     def read_unread_records(self, poll: Poll) -> Mapping[TopicPartition, list[LogPiece]]:
-        """Fetch the oldest unconsumed records of each group's most lagging partition.
+        """Return the oldest unconsumed records of each group's most lagging partition, and of stalled partitions.
 
-        The records' timestamps give the lag in time.
-
-        A partition is fetched again only after a group has advanced in it, so a stalled group costs one request.
+        The records' timestamps give the lag in time. Where a fetch has failed, it is shown as unknown.
         """
-        positions: dict[TopicPartition, set[int]] = {}
-        for partition, offset in largest_lags(poll)[:MAX_PARTITIONS_READ]:
-            positions.setdefault(partition, set()).add(offset)
-        offsets_needed = {partition: tuple(sorted(offsets)) for partition, offsets in positions.items()}
-        changed = {
-            partition: offsets
-            for partition, offsets in offsets_needed.items()
-            if self._pieces.get(partition, NOTHING_READ)[0] != offsets
-        }
-        # If this fails, the age of the records is shown as unknown.
-        pieces = unread_records.read_pieces(self._admin, changed, {}) if changed else {}
-        self._pieces = {
-            partition: (offsets, pieces[partition])
-            if partition in pieces
-            else self._pieces.get(partition, NOTHING_READ)
-            for partition, offsets in offsets_needed.items()
-        }
-        return {partition: pieces for partition, (_, pieces) in self._pieces.items()}
+        return self._oldest_records.read(poll, largest_lags(poll)[:MAX_PARTITIONS_READ])
 
 
 def largest_lags(poll: Poll) -> list[tuple[TopicPartition, int]]:

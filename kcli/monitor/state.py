@@ -3,12 +3,14 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kcli.client.model import Cluster, ConfigEntry, Partition, Reassignment, Topic, TopicPartition
+from kcli.client.model import Cluster, ConfigEntry, Partition, Reassignment, Topic, TopicDescription, TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group, GroupLag
 from kcli.client.model.nodes import Quorum
 from kcli.doctor.model import Finding
+from kcli.doctor.plan.configs import OFFSETS_TOPIC
 from kcli.errors import BrokerError
 from kcli.monitor.traffic import TrafficCounters, TrafficRates
+from kcli.topics.plan import selection
 from kcli_protocol.errors import ErrorCode
 
 
@@ -90,10 +92,27 @@ class Poll(NamedTuple):
         """The partitions of all topics."""
         return [partition for topic in self.topics for partition in topic.partitions]
 
+    def descriptions(self) -> tuple[TopicDescription, ...]:
+        """The topics with their reassignments, without configs. If the reassignments are unknown, there are none."""
+        return selection.combine_descriptions(self.topics, lambda _: (), self.moves or ())
+
+    def under_replicated(self) -> dict[TopicPartition, Partition]:
+        """The partitions that `kcli topics describe` lists as under-replicated: a new replica may still be copying."""
+        alive = frozenset(self.alive)
+        return {
+            TopicPartition(description.topic.name, partition.id): partition
+            for description in self.descriptions()
+            for partition in selection.unhealthy_partitions(description, [selection.UNDER_REPLICATED], alive)
+        }
+
     def leaderless(self, name: str) -> frozenset[int]:
         """The partitions of a topic that have no leader."""
         partitions = (partition for topic in self.topics if topic.name == name for partition in topic.partitions)
         return frozenset(partition.id for partition in partitions if partition.leader is None)
+
+    def may_lack_group(self, name: str) -> bool:
+        """Whether a group may be missing from `committed` only because its coordinator has not responded."""
+        return bool(name in self.failed or self.unresponsive or self.leaderless(OFFSETS_TOPIC))
 
 
 class TopicRates(NamedTuple):

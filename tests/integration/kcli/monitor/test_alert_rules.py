@@ -15,11 +15,22 @@ import pytest
 from kcli.client.model.groups import GroupLag, PartitionLag
 from kcli.errors import ConfigurationError, Unreachable
 from kcli.monitor import alert_delivery, alerting
-from kcli.monitor.alert_rules import BEGUN, OVER, Alert, AlertRule, find_conditions, is_quiet_time, update_alerts
+from kcli.monitor.alert_delivery import AlertReceiver
+from kcli.monitor.alert_rules import (
+    BEGUN,
+    OVER,
+    Alert,
+    AlertNews,
+    AlertRule,
+    find_conditions,
+    is_quiet_time,
+    update_alerts,
+)
 from tests.unit.kcli.monitor.polls import state_after
 
 WELL = "broker 1 2\ntopic orders 1:12:12 2:21:21\nlog orders 0 0 100 1 1\ngroup g Classic consumer Empty\n"
 LATE = f"{WELL}commit g orders 0 10"
+MOVING = "broker 1 2 3\ntopic a 1:132:12\nmove a 0 +3 -2"
 DISK = Alert("disk", "2:/data/2")
 LAG, SYNC, LOST = Alert("lag", "g"), Alert("out of sync"), Alert("without leader")
 
@@ -33,6 +44,9 @@ LAG, SYNC, LOST = Alert("lag", "g"), Alert("out of sync"), Alert("without leader
         (AlertRule("lag", 5), f"{LATE}\ncommit g gone 0 10", {LAG: "g is 90 records behind"}),
         (AlertRule("lag", 95), f"{LATE}\ncommit g gone 0 10", {LAG: None}),
         (AlertRule("out of sync"), "broker 1 2\ntopic a 1:12:1", {SYNC: "1 partition(s) with replicas out of sync"}),
+        (AlertRule("out of sync"), "broker 1 2\ntopic a -:12:1", {}),
+        (AlertRule("out of sync"), MOVING, {}),
+        (AlertRule("out of sync"), f"{MOVING}\ntopic a 1:132:1", {SYNC: "1 partition(s) with replicas out of sync"}),
         (AlertRule("without leader"), "broker 1 2\ntopic a -:2:2", {LOST: "1 partition(s) without a leader"}),
         (AlertRule("without leader", 1), "broker 1 2\ntopic a -:2:2", {}),
         (AlertRule("no controller"), WELL, {}),
@@ -174,6 +188,29 @@ def test_alert_delivery_is_retried_only_for_the_failed_receiver(tmp_path: Path) 
             alerts.update(state_after(tmp_path, LATE, LATE), None)
             assert "missing cannot be started" in deliver(alerts)
         assert (len(server.taken), len(alerts.sent)) == (1, 1)
+
+
+def lag_alerts(count: int) -> list[AlertNews]:
+    return [AlertNews(0, BEGUN, Alert("lag", f"g{number}"), "") for number in range(count)]
+
+
+def test_a_working_receiver_gets_all_alerts_of_a_poll():
+    delivered = []
+    delivery = alert_delivery.AlertDelivery(AlertReceiver("true", ["true"], lambda news: b""), delivered.append)
+    delivery.add(lag_alerts(130))
+    delivery.deliver_waiting()
+    assert delivered == lag_alerts(130)
+
+
+@pytest.mark.parametrize(("later", "expected"), [(99, 0), (100, 100)])
+def test_a_rejected_alert_is_dropped_once_a_hundred_wait_behind_it(later, expected):
+    delivered = []
+    receiver = AlertReceiver("sh", ["sh"], lambda news: b"exit 1" if news.alert.about == "g0" else b"")
+    delivery = alert_delivery.AlertDelivery(receiver, delivered.append)
+    delivery.add(lag_alerts(1 + later))
+    delivery.deliver_waiting()
+    delivery.deliver_waiting()
+    assert delivered == lag_alerts(1 + expected)[1:]
 
 
 def test_webhook_delivery_with_an_endless_response_times_out(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -35,3 +35,26 @@ def test_monitor_marks_partition_and_group_recoveries_as_good_changes(tmp_path) 
         "2 partitions in sync again: orders-0, orders-1",
         "Group with members again: g",
     ]
+
+
+MOVING = "topic t 1:132:12\nmove t 0 +3 -2"
+FAILED_WHILE_MOVING = "topic t 1:132:1\nmove t 0 +3 -2"
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "texts"),
+    [
+        pytest.param("topic t 1:12:12", MOVING, [], id="a move begins"),
+        pytest.param(MOVING, "topic t 1:13:13", [], id="a move ends"),
+        pytest.param("topic t 1:123:12\nmove t 0 +3", "topic t 1:123:123", [], id="a replica is added"),
+        pytest.param("topic t 1:123:123", "topic t 1:12:12", [], id="a replica is removed"),
+        pytest.param("topic t 1:123:1", "topic t 1:123:12", [], id="one of two replicas returns"),
+        pytest.param("topic t 1:123:12", "topic t 1:12:12", [], id="a dead replica is removed"),
+        pytest.param(MOVING, FAILED_WHILE_MOVING, ["Partition with fewer replicas in sync: t-0"], id="a failure"),
+        pytest.param(FAILED_WHILE_MOVING, MOVING, ["Partition in sync again: t-0"], id="a recovery"),
+        pytest.param(FAILED_WHILE_MOVING, "topic t 1:13:13", ["Partition in sync again: t-0"], id="a replacement"),
+    ],
+)
+def test_only_failures_and_recoveries_during_a_reassignment_are_events(tmp_path, before, after, texts):
+    changes = find_changes(poll(tmp_path, f"broker 1 2 3\n{before}"), poll(tmp_path, f"broker 1 2 3\n{after}"))
+    assert [change.text for change in changes] == texts

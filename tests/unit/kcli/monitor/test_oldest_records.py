@@ -1,0 +1,194 @@
+"""The lag in time over several polls: which records the monitor fetches, and what it concludes from them."""
+
+import pytest
+
+from kcli.errors import BrokerError, Unreachable
+from kcli.monitor.poller import Poller
+from kcli.monitor.rates import compute_state
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.records import batch, build
+from tests.support.fake_admin.world import Script, World
+
+NOW_MS = 1_700_010_000_000
+MINUTE_AGO, HOUR_AGO = NOW_MS - 60_000, NOW_MS - 3_600_000
+GROUP = "group g Classic consumer Stable\nmember g m t:0,1"
+# Partition 0 has a few old records, and partition 1 many new ones.
+UNEVEN = f"""{GROUP}
+log t 0 0 5 {HOUR_AGO}
+log t 1 0 500 {MINUTE_AGO}
+commit g t 0 1
+commit g t 1 1"""
+
+
+class FetchedWorld(World):
+    """A cluster that records its fetches. A fetch at one of the `markers` returns only that transaction marker."""
+
+    def __init__(self):
+        super().__init__()
+        self.fetches, self.markers, self.fetch_error = [], set(), None
+
+    def read_records(self, places, *, whole=False):
+        self.fetches += [(str(partition), offset) for partition, offset in places]
+        if isinstance(self.fetch_error, Unreachable):
+            raise self.fetch_error
+        return {
+            place: self.fetch_error or (marker(place[1]) if (str(place[0]), place[1]) in self.markers else data)
+            for place, data in super().read_records(places).items()
+        }
+
+
+def marker(offset):
+    commit = batch.Record(0, HOUR_AGO, b"\0\0\0\1", bytes(6))
+    return bytes(build.build([commit], base_offset=offset, control=True))
+
+
+class Monitor:
+    def __init__(self, tmp_path):
+        self.script = Script(tmp_path)
+        self.world = self.script.world = FetchedWorld()
+        self.script("broker 1 2\ntopic t 1:1:1 1:1:1")
+        self._poller = Poller(self.world)
+
+    def behind(self, second, changes=""):
+        """Change the cluster, poll it at this time, and return the seconds that each group is behind."""
+        for line in changes.splitlines():
+            self.script(line)
+        self.world.fetches.clear()
+        poll = self._poller.poll()._replace(clock_ms=second * 1000, at_ms=NOW_MS)
+        state = compute_state(None, poll, self._poller.read_unread_records(poll))
+        return {group.group: group.lag_ms and group.lag_ms // 1000 for group in state.groups}
+
+
+@pytest.fixture
+def monitor(tmp_path):
+    return Monitor(tmp_path)
+
+
+def wide_group(name, count):
+    """A group that is at offset 1 in all partitions of a topic of its name, which have two new records each."""
+    lines = [f"topic {name}{' 1:1:1' * count}", f"group {name} Classic consumer Stable", f"member {name} m {name}:0"]
+    for index in range(count):
+        lines += [f"log {name} {index} 0 2 {MINUTE_AGO}", f"commit {name} {name} {index} 1"]
+    return "\n".join(lines)
+
+
+def test_a_stuck_partition_beside_a_busier_one_is_read_after_ten_seconds(monitor):
+    assert monitor.behind(100, UNEVEN) == {"g": 60}
+    assert monitor.behind(109, "commit g t 1 2") == {"g": 60}
+    assert monitor.behind(110, "commit g t 1 3") == {"g": 3600}
+    assert monitor.behind(200, "commit g t 1 4") == {"g": 3600}
+    assert monitor.world.fetches == [("t-1", 4)]
+
+
+def test_a_stall_begins_when_a_record_arrives(monitor):
+    monitor.behind(0, f"{UNEVEN}\ncommit g t 0 5")
+    assert monitor.behind(60, f"log t 0 0 6 {HOUR_AGO}") == {"g": 60}
+    assert monitor.behind(70) == {"g": 3600}
+
+
+def test_a_very_slow_consumer_stays_behind_and_a_fast_one_is_no_longer_read(monitor):
+    monitor.behind(0, UNEVEN)
+    monitor.behind(10)
+    assert monitor.behind(20, "commit g t 0 2") == {"g": 3600}
+    assert monitor.behind(30, "commit g t 0 3") == {"g": 60}
+    assert monitor.world.fetches == []
+
+
+def test_a_stall_below_the_log_start_is_read_at_the_log_start(monitor):
+    monitor.behind(0, f"{UNEVEN}\nlog t 0 3 5 {HOUR_AGO}")
+    assert monitor.behind(10) == {"g": 3600}
+    assert monitor.world.fetches == [("t-0", 3)]
+
+
+@pytest.mark.parametrize("outage", ["members", "coordinator", "leader"])
+def test_a_stall_outlasts_an_outage(monitor, outage):
+    monitor.behind(0, UNEVEN)
+    monitor.behind(10)
+    if outage == "members":
+        monitor.world.members.clear()
+    monitor.behind(11, {"coordinator": "away g", "leader": "topic t -:1:1 1:1:1"}.get(outage, ""))
+    monitor.world.away.clear()
+    assert monitor.behind(12, "topic t 1:1:1 1:1:1") == {"g": 3600}
+
+
+def test_a_deleted_group_leaves_no_stall(monitor):
+    monitor.behind(0, UNEVEN)
+    monitor.world.groups.clear()
+    assert (monitor.behind(10), monitor.world.fetches) == ({}, [])
+
+
+def test_an_abandoned_group_is_read_only_in_its_most_lagging_partition(monitor):
+    monitor.behind(0, UNEVEN.replace(GROUP, "group g Classic consumer Empty"))
+    assert (monitor.behind(60), monitor.world.fetches) == ({"g": 60}, [])
+
+
+def test_a_group_that_is_abandoned_gets_no_further_stalls(monitor):
+    monitor.behind(0, UNEVEN)
+    monitor.world.members.clear()
+    monitor.behind(1, "commit g t 0 2")
+    assert monitor.behind(60) == {"g": 60}
+
+
+def test_a_wide_stalled_group_hides_no_other_and_the_reads_are_limited(monitor):
+    monitor.behind(0, wide_group("wide", 150))
+    monitor.behind(1, UNEVEN)
+    assert monitor.behind(20) == {"wide": 60, "g": 3600}
+    assert len(monitor.world.fetches) == 100
+    monitor.behind(60)
+    assert monitor.world.fetches == []
+
+
+def test_positions_at_markers_hide_no_stall_of_their_group(monitor):
+    monitor.world.markers = {(f"wide-{index}", 1) for index in range(150)}
+    monitor.behind(0, f"{wide_group('wide', 150)}\nlog t 1 0 500 {MINUTE_AGO}\ncommit wide t 1 1")
+    monitor.behind(1, f"log t 0 0 5 {HOUR_AGO}\ncommit wide t 0 1")
+    assert [monitor.behind(20), monitor.behind(21)] == [{"wide": 60}, {"wide": 3600}]
+    monitor.behind(60)
+    assert monitor.world.fetches == []
+
+
+def test_the_search_for_a_record_continues_after_a_marker(monitor):
+    monitor.world.markers = {("t-0", 3), ("t-0", 4)}
+    assert monitor.behind(0, f"{GROUP}\nlog t 0 0 4 {HOUR_AGO}\ncommit g t 0 3") == {"g": 0}
+    assert (monitor.behind(60), monitor.world.fetches) == ({"g": 0}, [])
+    assert (monitor.behind(61, f"log t 0 0 9 {HOUR_AGO}"), monitor.world.fetches) == ({"g": None}, [("t-0", 4)])
+    assert (monitor.behind(62), monitor.world.fetches) == ({"g": 3600}, [("t-0", 5)])
+
+
+@pytest.mark.parametrize("code", [ErrorCode.TOPIC_AUTHORIZATION_FAILED, ErrorCode.UNKNOWN_SERVER_ERROR])
+def test_a_failed_fetch_is_repeated_every_thirty_seconds(monitor, code):
+    monitor.world.fetch_error = BrokerError(code)
+    assert monitor.behind(0, f"{GROUP}\nlog t 0 0 5 {HOUR_AGO}\ncommit g t 0 1") == {"g": None}
+    for second, fetches in ((29, []), (30, [("t-0", 1)]), (59, [])):
+        assert (monitor.behind(second), monitor.world.fetches) == ({"g": None}, fetches)
+    monitor.world.fetch_error = None
+    assert monitor.behind(60) == {"g": 3600}
+
+
+def test_a_leader_that_ignores_fetches_does_not_fail_every_poll(monitor):
+    monitor.world.fetch_error = Unreachable("Broker 1 does not respond")
+    with pytest.raises(Unreachable):
+        monitor.behind(0, UNEVEN)
+    assert monitor.behind(1) == {"g": None}
+
+
+@pytest.mark.parametrize("error", [None, BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)])
+def test_only_a_recreated_topic_is_fetched_again(monitor, error):
+    monitor.world.fetch_error = error
+    monitor.behind(0, f"{UNEVEN}\n{wide_group('other', 1)}")
+    monitor.world.topics["other"] = monitor.world.topics["other"]._replace(id="recreated")
+    monitor.behind(1)
+    assert monitor.world.fetches == [("other-0", 1)]
+
+
+def test_with_500_idle_groups_nothing_is_fetched_twice(monitor):
+    """A live group commits in the partition of the idle groups, and is stalled between its commits."""
+    idle = "\n".join(f"group i{n} Classic consumer Empty\ncommit i{n} t 0 {n * 300}" for n in range(500))
+    behind = monitor.behind(0, f"{idle}\n{GROUP}\nlog t 0 0 200000 {HOUR_AGO}\ncommit g t 0 190000")
+    assert sorted(monitor.world.fetches) == [("t-0", n * 300) for n in range(100)]
+    assert {group for group, seconds in behind.items() if seconds} == {f"i{n}" for n in range(100)}
+    fetches = []
+    for second, offset in enumerate((190_000, 190_000, 191_000, 191_000, 192_000, 192_000), 1):
+        assert monitor.behind(second * 20, f"commit g t 0 {offset}") == behind | {"g": 3600}
+        fetches += monitor.world.fetches
+    assert fetches == [("t-0", 190_000), ("t-0", 191_000), ("t-0", 192_000)]
