@@ -257,7 +257,7 @@ def topic_row(topic: Topic, state: ClusterState) -> Row:
         "topic": topic.name,
         "internal": is_internal(topic.name, flagged=topic.internal),
         "partitions": len(topic.partitions),
-        "replicationFactor": (len(topic.partitions[0].replicas) or None) if topic.partitions else None,
+        "replicationFactor": state.replication_factors.get(topic.name) or None,
         "partitionsWithoutLeader": sum(partition.leader is None for partition in topic.partitions),
         "partitionsOutOfSync": sum(map(health_summary.is_out_of_sync, topic.partitions)),
         "records": topic_rates.records,

@@ -52,6 +52,7 @@ def compute_state(
         bytes_out=_bytes_read(groups, topics),
         traffic_by_broker=traffic_by_broker,
         traffic=cluster_traffic,
+        replication_factors={entry.topic.name: entry.replication_factor for entry in after.descriptions()},
     )
 
 

@@ -135,9 +135,10 @@ class TopicRates(NamedTuple):
 class ClusterState(NamedTuple):
     """A poll of a cluster, with the rates and lags computed from it and an earlier poll.
 
-    bytes_out          by group, estimated from the average size of a record on disk
-    traffic_by_broker  for brokers that offer metrics
-    traffic            of the whole cluster; None: some brokers offer no metrics, so bytes are estimated
+    bytes_out            by group, estimated from the average size of a record on disk
+    traffic_by_broker    for brokers that offer metrics
+    traffic              of the whole cluster; None: some brokers offer no metrics, so bytes are estimated
+    replication_factors  by topic, as in `kcli topics describe`; 0 if the cluster does not report replicas
     """
 
     poll: Poll
@@ -146,6 +147,7 @@ class ClusterState(NamedTuple):
     bytes_out: Mapping[str, float]
     traffic_by_broker: Mapping[int, TrafficRates]
     traffic: TrafficRates | None
+    replication_factors: Mapping[str, int] = {}
 
 
 class DoctorResult(NamedTuple):

@@ -1,6 +1,7 @@
 """The tables about the cluster itself: kcli.topics, kcli.partitions and others. What is not known is NULL."""
 
 from collections.abc import Callable, Iterator
+from itertools import chain
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
@@ -10,6 +11,8 @@ from kcli.groups import lag
 from kcli.groups.lag import Failed
 from kcli.groups.render.lag import unreadable_topics
 from kcli.printing import print_message
+from kcli.topics import factors
+from kcli.topics.plan.selection import combine_descriptions
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Rows = Iterator[tuple[object, ...]]
@@ -31,8 +34,11 @@ class ClusterTable(NamedTuple):
 
 
 def _topics(admin: Admin, failed: Failed) -> Rows:
-    for topic in admin.describe_topics():
-        replicas = min((len(partition.replicas) for partition in topic.partitions), default=0) or None
+    topics = admin.describe_topics()
+    moves = chain.from_iterable(factors.read_moves(admin, topics).values())
+    for description in combine_descriptions(topics, lambda _: (), moves):
+        topic = description.topic
+        replicas = min(map(description.factor, topic.partitions), default=0) or None
         yield topic.name, topic.id, len(topic.partitions), replicas, topic.internal
 
 

@@ -415,3 +415,10 @@ def test_a_topic_has_no_id_if_it_is_missing_or_the_cluster_is_old(script, world,
     assert (queries.topic_id("orders"), queries.topic_id("missing")) == (world.topics["orders"].id, None)
     world.topics["orders"] = world.topics["orders"]._replace(id=ZERO_ID)
     assert queries.topic_id("orders") is None
+
+
+def test_a_moving_topic_keeps_its_replication_factor(script, poll_loop, fetch):
+    script("broker 3\ntopic orders 1:132:12 2:21:21\nmove orders 0 +3 -2")
+    poll_loop.run_once()
+    factors = {row["topic"]: row["replicationFactor"] for row in fetch("/api/topics").data["rows"]}
+    assert factors == {"a.b": 1, "orders": 2}
