@@ -176,7 +176,8 @@ def _usage(ctx: click.Context, action: str | None, main: click.Option | None) ->
     if main and (positional := declared(ctx).positional_of(action)):
         name = positional.name or long_name(main).upper()
         words.append(f"[{name}...]" if main.multiple else f"[{name}]")
-    return " ".join([ctx.command_path, *([action] if action else []), *words, "[OPTIONS]"])
+    words = ["[OPTIONS]", *words] if declared(ctx).options_first else [*words, "[OPTIONS]"]
+    return " ".join([ctx.command_path, *([action] if action else []), *words])
 
 
 def _examples(ctx: click.Context) -> list[Example]:

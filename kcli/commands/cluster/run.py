@@ -54,6 +54,7 @@ STDIN = 0
 @click.command(
     cls=argparse4j.Tool,
     examples=EXAMPLES,
+    options_first=True,
     spellings=options.Spellings(
         later=dict.fromkeys(
             ("--controller-port", "--host", "--advertised-host", "--since", "--schemas", "--max-size"), 1

@@ -49,6 +49,14 @@ def read_cluster(path: str) -> HostsCluster:
     return parse_description(read_document(path))
 
 
+def is_inventory(path: str) -> bool:
+    """Whether a path leads to a valid inventory. A pipe or device is not read."""
+    try:
+        return os.path.isfile(path) and bool(read_cluster(path))
+    except Failure:
+        return False
+
+
 def read_document(path: str) -> dict[str, Any]:
     """Read an inventory file as a dictionary. Raises Failure."""
     if not os.path.exists(path):

@@ -5,51 +5,49 @@ import tarfile
 import tempfile
 import threading
 from collections.abc import Callable, Iterable, Sequence
+from typing import Any
 
 import click
+from click.decorators import pass_meta_key
 
 from kcli.command_line import argparse4j, options
-from kcli.commands.hosts.description_file import file_option, hosts_argument, read_cluster
-from kcli.commands.hosts.model import Host
+from kcli.commands.hosts.description_file import file_option, hosts_argument, is_inventory, read_cluster
+from kcli.commands.hosts.model import Host, HostsCluster
+from kcli.commands.hosts.plan import run_arguments
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.results import report_results
 from kcli.commands.hosts.sessions import approve_change, connect
 from kcli.commands.hosts.ssh import openssh, parallel
-from kcli.errors import FAILED, SUCCESS, Failure
+from kcli.errors import FAILED, SUCCESS, Failure, UsageError
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
 
 COPY_S = 3600.0
 DEFAULT_LINES = 100
-RUN_OPTIONS = ("--host", "--file", "--output")  # each has a value
+RUN_OPTIONS = run_arguments.RUN_OPTIONS
+TYPED_ARGUMENTS = "kcli.hosts.run"
 host_option = click.option(
     "--host", "names", metavar="HOST", multiple=True, help="Only on this host; repeatable. Default: all."
 )
 
 
-def _join_command(args: list[str]) -> list[str]:
-    """Join the words of a shell command, so that it can be typed without quotes, as with ssh."""
-    own_options = list[str]()
-    words = [*args]
-    # After the command's first word, --yes belongs to the command.
-    while words and words[0].partition("=")[0] in (*RUN_OPTIONS, "--yes"):
-        count = 1 if "=" in words[0] or words[0] == "--yes" else 2
-        own_options = own_options + words[:count]
-        words = words[count:]
-    while len(words) > 2 and words[-2] in RUN_OPTIONS:
-        own_options = own_options + words[-2:]
-        words = words[:-2]
-    if words[:1] == ["--"]:
-        words = words[1:]
-    if not words or words[0].startswith("-"):
-        return args
-    return [*own_options, " ".join(words)]
+class _RunTool(argparse4j.Tool):
+    """Keeps the arguments as they were typed, since the parser gets the remote command as one word."""
+
+    def make_context(
+        self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
+    ) -> click.Context:
+        typed = tuple(args)
+        ctx = super().make_context(info_name, args, parent, **extra)
+        ctx.meta[TYPED_ARGUMENTS] = typed
+        return ctx
 
 
 @click.command(
-    cls=argparse4j.Tool,
-    spellings=options.Spellings(rewrite=_join_command),
+    cls=_RunTool,
+    spellings=options.Spellings(rewrite=run_arguments.join_command),
+    options_first=True,
     examples="kcli hosts run 'df -h'\nkcli hosts run --host h2 'uptime; free -m'",
 )
 @click.argument("line", metavar="COMMAND")
@@ -57,16 +55,31 @@ def _join_command(args: list[str]) -> list[str]:
 @file_option
 @options.output
 @options.presented
-def run(presentation: Presentation, line: str, names: Sequence[str], path: str) -> Report:
+@pass_meta_key(TYPED_ARGUMENTS)
+def run(typed: Sequence[str], presentation: Presentation, line: str, names: Sequence[str], path: str) -> Report:
     """Run a shell command on all hosts in parallel. Each output line begins with the host name.
 
     If the command fails on a host, it still runs on the others, and the exit code is 1. As with ssh, the arguments are
-    joined into one command; quoted text is passed unchanged.
+    joined into one command; quoted text is passed unchanged. Put kcli's options before the command.
     """
     cluster = read_cluster(path)
+    _reject_misplaced_option(typed, cluster)
     hosts = choose_hosts(cluster, names)
     approve_change(cluster)
     return _run_on_hosts(hosts, lambda _: line, is_text=presentation.is_text)
+
+
+def _reject_misplaced_option(typed: Sequence[str], cluster: HostsCluster) -> None:
+    """Raise UsageError if the remote command ends with an option that names one of the hosts, or an inventory."""
+    option = run_arguments.doubtful_option(typed)
+    if option is None:
+        return
+    name, value = option
+    if is_inventory(value) if name == run_arguments.FILE else any(host.name == value for host in cluster.hosts):
+        raise UsageError(
+            f"{name} {value} would be passed to the remote command, and would not select the hosts. Nothing was run.",
+            "Put kcli's options before the command. If this one is for the command, quote the whole command.",
+        )
 
 
 @click.command(cls=argparse4j.Tool, examples="kcli hosts logs h2\nkcli hosts logs -f")
@@ -167,7 +180,8 @@ def _run_on_hosts(hosts: Sequence[Host], command: Callable[[Host], str], *, is_t
 def copy(source: str, directory: str, names: Sequence[str], path: str) -> Report:
     """Copy a file or directory into a directory on all hosts.
 
-    Each file is replaced atomically, so a failure leaves the old version.
+    Each file is replaced atomically, so a failure leaves the old version. Files keep their permissions. Directories do
+    not: a new one gets the host's default, so other users may be able to read it.
     """
     hosts = choose_hosts(read_cluster(path), names)
     if not os.path.isabs(directory):
