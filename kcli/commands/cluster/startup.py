@@ -10,12 +10,14 @@ from kcli.cluster import guard, membership, node_configs
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_configs import CONTROLLER_OFFSET, HOST, NodeAddresses
+from kcli.cluster.security_configs import ADMIN
 from kcli.command_line import options
 from kcli.command_line.options import Decorator
 from kcli.commands.cluster import clone, cluster_directory
 from kcli.commands.cluster.clone.plan import Outcome
 from kcli.errors import Failure
 from kcli.manifests.option import manifest_option
+from kcli.topics.plan.selection import MIN_ISR
 
 if TYPE_CHECKING:
     from kcli.manifests.initial_manifest import InitialManifest
@@ -145,6 +147,9 @@ def start_cluster(cluster: LocalCluster, requested: ClusterOptions, *, is_tempor
             registry_port=_registry_port(cluster, requested.registry_port, requested.port),
         )
         is_new = not cluster.directories()
+        changes_min_isr = MIN_ISR in configs and any(
+            directory.load_configs().get(MIN_ISR) != configs[MIN_ISR] for directory in cluster.directories()
+        )
         if is_new:
             _create(cluster, requested, addresses, configs)
             offered_versions.offer_release(cluster, release)
@@ -159,7 +164,16 @@ def start_cluster(cluster: LocalCluster, requested: ClusterOptions, *, is_tempor
         else:
             started_nodes = local.start_nodes(cluster.directories())
         cluster.set_nodes_to_restart(())
+    if changes_min_isr:
+        _warn_of_dynamic_min_isr(cluster, configs[MIN_ISR])
     return Startup(started_nodes, cloned)
+
+
+def _warn_of_dynamic_min_isr(cluster: LocalCluster, value: str) -> None:
+    from kcli.cluster.cluster_health import warn_of_dynamic_min_isr  # most starts do not need the client
+
+    nodes = [local.read_node(directory) for directory in cluster.directories()]
+    warn_of_dynamic_min_isr(nodes, value, cluster.client_properties(ADMIN) if nodes[0].credentials else None)
 
 
 def _create(

@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import signal
 import socket
@@ -251,6 +252,21 @@ def test_configs_and_ports_can_be_changed_only_while_the_cluster_is_down(user: U
     assert "log.retention.hours=2\n" in configs.read_text()
     assert f"brokers  127.0.0.1:{port}\n" in out
     assert user.topics(port) == ["t"]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("security", [(), ("--secure",)], ids=["plain", "secure"])
+def test_up_warns_once_of_a_min_isr_that_has_no_effect(user: User, security: tuple[str, ...]) -> None:
+    assert user("up", "--port", str(user.port), "--config", "min.insync.replicas=1", *security)[1:] == ("", 0)
+    user("down")
+    _, err, code = user("up", "--config", "min.insync.replicas=2")
+    warning, advice = err.splitlines()
+    assert warning == "Warning: min.insync.replicas=2 has no effect, because the cluster's dynamic default is 1."
+    assert (code, user("up", "--config", "min.insync.replicas=2")[1:]) == (0, ("", 0))
+    words = shlex.split(advice.removeprefix("To change that: kcli "))
+    assert user.calls.kcli(words, b"", user.directory).returncode == 0
+    user("down")
+    assert user("up", "--config", "min.insync.replicas=3")[1].splitlines()[0].endswith("dynamic default is 2.")
 
 
 def test_two_clusters_can_run_at_the_same_time(user: User, tmp_path: Path) -> None:
