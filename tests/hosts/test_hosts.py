@@ -112,8 +112,8 @@ def test_a_rolling_restart_loses_no_records(cluster: Network) -> None:
 
 
 def test_hosts_run_shows_the_output_and_failures_of_all_hosts(cluster: Network) -> None:
-    result = cluster.admin.run("kcli hosts run 'hostname; test $(hostname) != h2 || { echo no >&2; exit 3; }'")
-    assert sorted(result.stdout.splitlines()) == ["h1  h1", "h2  h2", "h3  h3"]
+    result = cluster.admin.run("kcli hosts run 'hostname; test $(hostname) != box-h2 || { echo no >&2; exit 3; }'")
+    assert sorted(result.stdout.splitlines()) == ["h1  box-h1", "h2  box-h2", "h3  box-h3"]
     assert (result.stderr, result.returncode) == ("h2  no\nh2: it ended with 3\n", 1)
 
 
@@ -157,6 +157,17 @@ def test_after_ctrl_c_in_a_rolling_restart_all_nodes_run(cluster: Network) -> No
     assert err.startswith("Interrupted at ")
     assert rolling.returncode == 130
     until(lambda: set(states(admin).values()) == {"running"}, 60, "all nodes to run")
+
+
+def test_a_new_controller_port_keeps_the_quorum(tmp_path: Path) -> None:
+    """A voter reports its port after the fetch timeout, which here is longer than the next host's restart."""
+    with network(NAMES, tmp_path) as hosts:
+        admin = hosts.admin
+        slow_reports = "s/^settings: {}/settings: {controller.quorum.fetch.timeout.ms: 10000}/"
+        admin.sh(f"kcli hosts init h1 h2 h3 | sed '{slow_reports}' > cluster.yaml; kcli hosts up --yes")
+        admin.sh("sed -i 's/^controller_port: 9093/controller_port: 9193/' cluster.yaml; kcli hosts up --yes")
+        quorum = admin.sh(f"kcli metadata-quorum --bootstrap-server {BROKERS} describe --status")
+        assert re.findall(r"CONTROLLER://([\w:-]+)", quorum) == [f"{name}:9193" for name in NAMES]
 
 
 def test_hosts_up_resumes_after_ctrl_c_at_any_step(tmp_path: Path) -> None:

@@ -85,6 +85,7 @@ def test_apache_kafka_runs_from_an_archive_and_from_a_directory(tmp_path: Path) 
         assert states(admin) == dict.fromkeys(NAMES, "running")
         admin.sh(f"kcli topics --bootstrap-server {BROKERS} --create --topic kept --replication-factor 3")
         admin.sh(f"kcli hosts run 'cp -r /var/lib/kafka/program/{KAFKA} /opt/newer'")
+        assert admin.sh("kcli hosts upgrade --rolling --to /opt/newer --dry-run").count("restart node\n") == 3
         output = admin.sh("kcli hosts upgrade --rolling --to /opt/newer --yes")
         assert f"To go back: kcli hosts upgrade --rolling --to {KAFKA}.tgz\n" in output
         running = admin.sh("kcli hosts run 'pgrep -fc /opt/newer/.*[k]afka.Kafka'")

@@ -55,6 +55,7 @@ def add(
         changes = apply_changes.plan_changes(sessions, joining=names)
         if dry_run:
             return Report(changes.text, changes.data)
+        apply_changes.check_ports(sessions.cluster, changes)
         if changes:
             confirm(changes.text, yes=yes)
         description.write()

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import kcli
 from kcli.brokers.plan.features import METADATA_VERSION
 from kcli.client import admin as admin_client
-from kcli.cluster.cluster_health import describe_quorum
+from kcli.cluster.cluster_health import STATUS_TIMEOUT_MS, describe_quorum, describe_topics, warn_of_dynamic_min_isr
 from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts import render, voter_changes
@@ -31,7 +31,7 @@ from kcli.commands.hosts.model import (
 )
 from kcli.commands.hosts.plan import changes as plan
 from kcli.commands.hosts.plan import checks, host_files, voters
-from kcli.commands.hosts.plan.description import VOTERS, is_archive
+from kcli.commands.hosts.plan.description import CLIENT_LISTENER, CONTROLLER_LISTENER, VOTERS, is_archive
 from kcli.commands.hosts.results import failure_lines
 from kcli.commands.hosts.rolling_restart import restart_hosts, serve, wait_for_cluster
 from kcli.commands.hosts.sessions import Sessions
@@ -39,6 +39,7 @@ from kcli.commands.hosts.ssh import parallel
 from kcli.commands.hosts.survey import survey
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message
+from kcli.topics.plan.selection import MIN_ISR
 
 if TYPE_CHECKING:
     from kcli.commands.hosts.ssh.program_archive import Archive, Program
@@ -157,9 +158,13 @@ def _check_features(
         output = f"{METADATA_VERSION}={features.release_levels(None)[0].level}"
     else:
         command = host_files.version_mapping_command(cluster, program, states[host.name].interpreter)
-        output = sessions.on(host).request("call", timeout_s=TRANSFER_S, home=cluster.directory, words=command)[
-            "output"
-        ]
+        try:
+            output = sessions.on(host).request("query", timeout_s=TRANSFER_S, words=command)["output"]
+        except Failure as failure:
+            # Apache Kafka lacks this command before 4.0. The program that the host already has needs no check.
+            if changes[host.name].former == program and "'version-mapping'" in failure.message:
+                return
+            raise
     with admin_client.connect(connection(cluster)) as admin:
         levels = {feature.name: feature.level for feature in admin.describe_features().features}
     plan.check_metadata_version(output, levels.get(METADATA_VERSION, 0), program)
@@ -195,6 +200,18 @@ def _choose_programs(
     return names, ()
 
 
+def check_ports(cluster: HostsCluster, changes: PlannedChanges) -> None:
+    """Raise Failure if a running broker would get a new port: a rolling restart could not check on it."""
+    for node in plan.nodes_with_new_port(cluster, changes.states, CLIENT_LISTENER):
+        if describe_topics([node], timeout_ms=STATUS_TIMEOUT_MS) is not None:  # only its file has another port
+            continue
+        message = f"Broker {node.id} is running, and a rolling restart cannot change its port to {node.port}."
+        # Stopped controllers could not tell one another their new port.
+        if len(cluster.voters) > 1 and plan.nodes_with_new_port(cluster, changes.states, CONTROLLER_LISTENER):
+            raise Failure(message, "Restore the old port, and first change only controller_port.")
+        raise Failure(message, "Restore the old port, or repeat the command after:", command=("hosts", "stop"))
+
+
 def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int) -> tuple[str, ...]:
     """Make the changes, and wait until the cluster is healthy. Returns what the user still has to do.
 
@@ -220,6 +237,8 @@ def apply(sessions: Sessions, changes: PlannedChanges, timeout_s: int) -> tuple[
         wait_for_cluster(sessions, nodes, timeout_s, WAITING)
         if not changes.silent:
             to_restart = _restart(sessions, to_restart, changes.states, timeout_s)
+    for min_isr in plan.new_values(by_host, MIN_ISR):
+        warn_of_dynamic_min_isr(nodes, min_isr)
     if changes.silent:
         print_message(
             f"The other hosts cannot be changed while {few_of(changes.silent)} is unreachable.", on_stdout=True

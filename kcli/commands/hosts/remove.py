@@ -67,7 +67,10 @@ def remove(name: str, accept_data_loss: bool, dry_run: bool, yes: bool, timeout_
             return Report(text, changes.data)
         confirm(text, yes=yes)
         with resumable():
+            # The host may get new partitions during the prompt, and while the other hosts restart.
+            _check_again(sessions.cluster, host, lost_topics, is_lost=bool(silent))
             failures = apply_changes.apply(sessions, changes, timeout_s)
+            lost_topics = _check_again(sessions.cluster, host, lost_topics, is_lost=bool(silent))
             if states:
                 _lift_cordons(sessions.cluster, host)
                 _retire(sessions, host, states[name])
@@ -93,7 +96,7 @@ def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_dat
         )
     count, only_there = lost_partitions.partitions_on(topics, host.brokers)
     names = lost_partitions.names(only_there)
-    if count > len(names) or (count and not is_lost):
+    if count > len(names) or (count and not is_lost) or _has_responding_leader(host, only_there):
         raise Failure(
             f"{host.name} holds replicas of {count} partitions.", "First:", command=("hosts", "drain", host.name)
         )
@@ -103,6 +106,24 @@ def _lost_topics(cluster: HostsCluster, host: Host, *, is_lost: bool, accept_dat
             "Bring it back or, if it is permanently lost, add --accept-data-loss.",
         )
     return only_there
+
+
+def _has_responding_leader(host: Host, topics: Sequence[Topic]) -> bool:
+    """Whether a broker of the host leads one of these partitions, and responds. It can then be drained without SSH."""
+    leaders = {partition.leader for topic in topics for partition in topic.partitions}
+    return describe_topics([member.node for member in host.members if member.node.id in leaders]) is not None
+
+
+def _check_again(cluster: HostsCluster, host: Host, confirmed: Sequence[Topic], *, is_lost: bool) -> Sequence[Topic]:
+    """Return the topics that lose data now. Raises Failure if the host has more replicas than the user has seen."""
+    topics = _lost_topics(cluster, host, is_lost=is_lost, accept_data_loss=True)
+    if unconfirmed := sorted({*lost_partitions.names(topics)} - {*lost_partitions.names(confirmed)}):
+        raise Failure(
+            f"{host.name} was not removed: meanwhile, it has become the only host with all records of "
+            f"{few_of(unconfirmed)}.",
+            "Repeat the command.",
+        )
+    return topics
 
 
 def _lift_cordons(cluster: HostsCluster, host: Host) -> None:

@@ -11,7 +11,10 @@ from kcli.command_line.progress import ProgressLine
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.hosts.model import Host, HostState
 from kcli.commands.hosts.plan import host_files
+from kcli.commands.hosts.plan.changes import written_listener
+from kcli.commands.hosts.plan.description import ADVERTISED, CONTROLLER_LISTENER
 from kcli.commands.hosts.sessions import Sessions
+from kcli.commands.hosts.voter_changes import wait_for_address
 from kcli.doctor.stopping import wait_for_restart
 from kcli.errors import Failure
 
@@ -82,6 +85,11 @@ def restart_hosts(
         if failure is not None:
             raise Failure(f"{host.name}: {failure.message}", "See:", command=("hosts", "logs", host.name))
         wait_for_cluster(sessions, nodes, timeout_s, f"{progress_text}waiting for {host.name} to catch up ", [host])
+        if sessions.cluster.dynamic and host.is_voter:
+            # The node runs with its own file, which may differ from the inventory.
+            controller = host.members[0]
+            if address := written_listener(sessions.state(host), controller, ADVERTISED, CONTROLLER_LISTENER):
+                wait_for_address(nodes, controller.node.id, address, timeout_s)
 
     order = sorted(hosts, key=lambda host: quorum is not None and host.members[0].node.id == quorum.leader)
     return restart_in_turn(order, lambda host: host.name, restart, suggest_command("hosts", "status"))

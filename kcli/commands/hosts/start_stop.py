@@ -20,6 +20,7 @@ from kcli.commands.hosts.rolling_restart import restart_hosts, serve
 from kcli.commands.hosts.sessions import Sessions, approve_change, connect
 from kcli.commands.hosts.ssh import parallel
 from kcli.commands.hosts.survey import connection_problems
+from kcli.doctor.stopping import wait_for_restart
 from kcli.errors import Failure
 from kcli.report import Report
 
@@ -79,7 +80,7 @@ def stop(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
     """Stop the nodes of one host if that is safe, or stop all nodes.
 
     A single host is not stopped while another is offline or catching up, or if the controller quorum would lose its
-    majority.
+    majority. If a partition cannot do without the host, as with a single replica, kcli warns and stops it.
     """
     with connect(read_cluster(path)) as sessions:
         cluster = sessions.cluster
@@ -102,13 +103,16 @@ def stop(names: Sequence[str], dry_run: bool, yes: bool, path: str) -> Report:
 
 
 def _check_stop(cluster: HostsCluster, hosts: Sequence[Host], running: set[str]) -> None:
-    """Raise Failure unless the nodes on `hosts` can be stopped safely now."""
+    """Raise Failure unless the nodes on `hosts` can be stopped now. Warn of partitions that need them."""
     check_stop(cluster, [host.name for host in hosts], running)
     if not any(host.name in running for host in hosts):
         return
     reason, _ = cluster_health.unhealthy_reason(cluster.nodes, None)
     if reason is not None:
         raise Failure(f"It is not safe to stop another node now: {reason}.", "See:", command=("hosts", "status"))
+    # There is no node to wait for, so this only warns of the effects on clients.
+    stopped = {member.node.id for host in hosts if host.name in running for member in host.members}
+    wait_for_restart(cluster_health.connection_to(cluster.nodes), stopped, running=set(), timeout_s=0)
 
 
 def _stop(sessions: Sessions, hosts: Sequence[Host], states: Mapping[str, HostState]) -> dict[str, Failure | None]:

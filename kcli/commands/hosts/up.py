@@ -35,6 +35,7 @@ def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: "I
         changes = apply_changes.plan_changes(sessions)
         if dry_run:
             return Report(changes.text, changes.data)
+        apply_changes.check_ports(sessions.cluster, changes)
         if changes:
             confirm(changes.text, yes=yes)
         else:

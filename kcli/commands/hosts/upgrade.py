@@ -64,6 +64,7 @@ def upgrade(
         changes = apply_changes.plan_changes(sessions, allow_downgrade=True)
         if dry_run:
             return Report(changes.text, changes.data)
+        apply_changes.check_ports(sessions.cluster, changes)
         old_version = _old_version(sessions.cluster, changes, old_document.get("program"))
         if changes:
             confirm(changes.text, yes=yes)

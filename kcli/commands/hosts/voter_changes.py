@@ -46,6 +46,24 @@ def enable_voter_changes(cluster: HostsCluster) -> None:
                 )
 
 
+def wait_for_address(nodes: Sequence[LocalNode], voter: int, address: tuple[str, int], timeout_s: int) -> None:
+    """Wait until the quorum knows a restarted voter's address. Until then, no candidate can ask it for its vote.
+
+    Raises Failure on timeout.
+    """
+
+    def is_known() -> bool:
+        quorum = cluster_health.describe_quorum(nodes)
+        return quorum is not None and not voters.has_old_address(quorum, voter, address)
+
+    with Wait(f"the controllers to learn the address of node {voter}"):
+        if not Polling(timeout_s, POLL_S).until(is_known):
+            raise Failure(
+                f"The controllers have not learned the new address of node {voter} after {timeout_s} s.",
+                "No further nodes were restarted. Check its log, or increase --timeout.",
+            )
+
+
 def change_voters(cluster: HostsCluster, nodes: Sequence[LocalNode]) -> bool:
     """Add new controllers to the KRaft voters, then remove the departing voters. Return whether anything changed.
 

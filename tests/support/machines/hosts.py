@@ -7,6 +7,9 @@
 They are Linux namespaces, which disappear with their first process. Changes to files stay in memory. The hosts see
 neither the sources of kcli nor the home directory. `admin` is the machine from which the others are reached by ssh; it
 sees the sources. The network is not connected to any other. Without the necessary privileges, tests are skipped.
+
+As on cloud machines, a host's own host name (box-h1) is not the name that others use (h1), and only that host resolves
+it. The first host resolves it to 127.0.1.1, as Debian does.
 """
 
 import contextlib
@@ -44,7 +47,7 @@ mount -t tmpfs -o mode=0700 tmpfs root
 mount -t tmpfs tmpfs run
 mount -t tmpfs -o mode=1777 tmpfs tmp
 mkdir -m 700 root/.ssh run/sshd
-hostname "$2"
+hostname "box-$2"
 ip link set lo up
 exec chroot . sh -c "$3"
 """
@@ -155,7 +158,7 @@ def _connect(hosts: Network) -> None:
     names = f"127.0.0.1 localhost\n{addresses}"
     admin.sh(f"ip link add lan type bridge; ip addr add {admin.address}/24 dev lan; ip link set lan up")
     admin.sh("cat > /etc/hosts", names)
-    for host in hosts.values():
+    for index, host in enumerate(hosts.values()):
         until(lambda host=host: host.run("test -d /root/.ssh").returncode == 0, SOON_S, f"{host.name} to start")
         port = f"to-{host.name}"
         subprocess.run(
@@ -164,7 +167,8 @@ def _connect(hosts: Network) -> None:
         )
         admin.sh(f"ip link set {port} master lan; ip link set {port} up")
         host.sh(f"ip addr add {host.address}/24 dev eth0; ip link set eth0 up")
-        host.sh("cat > /etc/hosts", names)
+        own_name = f"{host.address if index else '127.0.1.1'} box-{host.name}\n"
+        host.sh("cat > /etc/hosts", own_name + names)  # a reverse lookup finds the first line
         host.sh("umask 077; cat > /root/.ssh/new; mv /root/.ssh/new /root/.ssh/authorized_keys", key)
     for host in hosts.values():
         scan = f"ssh-keyscan -t ed25519 {host.name} 2>/dev/null"

@@ -4,9 +4,12 @@ import re
 from collections.abc import Collection, Mapping
 
 from kcli.client.connection.properties import HIDDEN, is_password
-from kcli.commands.hosts.model import KAFKA, RESTART, START, Host, HostChange, HostsCluster, HostState
+from kcli.client.model.nodes import LocalNode
+from kcli.cluster.node_configs import parse_listeners
+from kcli.commands.hosts.model import KAFKA, RESTART, START, Host, HostChange, HostNode, HostsCluster, HostState
 from kcli.commands.hosts.plan import checks, host_files
 from kcli.commands.hosts.plan.data_directories import FORMATTED
+from kcli.commands.hosts.plan.description import LISTENERS, without_advertised_controller
 from kcli.errors import Failure
 from kcli_protocol.properties import parse_to_dict
 
@@ -15,6 +18,10 @@ VERSION = re.compile(r"(?:^|-)(\d+(?:\.\d+)+)(?:-|$)")  # in kafka_2.13-4.4.0 an
 
 def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: str, keeper: str) -> HostChange:
     """Return the changes that bring a host in line with the inventory. The host must have passed its checks."""
+    # A running controller is not restarted only to advertise its listener: its cluster works without that.
+    unadvertised = without_advertised_controller(host)
+    if host.members[0].properties in state.servers and not _is_outdated(cluster, unadvertised, state, program):
+        host = unadvertised
     files = host_files.files(
         cluster, host, program, python=state.interpreter, keeper=keeper, systemd=state.uses_systemd
     )
@@ -27,11 +34,6 @@ def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: st
         if text is not None and (changed := config_changes(parse_to_dict(text), member.configs)):
             configs[member.properties] = changed
     is_stopped = any(member.properties not in state.servers for member in host.members)
-    is_outdated = any(
-        member.properties in state.servers
-        and state.servers[member.properties].start_digest != host_files.start_digest(cluster, member, program)
-        for member in host.members
-    )
     return HostChange(
         program=program,
         former=current_program(cluster, state),
@@ -39,8 +41,44 @@ def plan_change(cluster: HostsCluster, host: Host, state: HostState, program: st
         write={path: file for path, file in files.items() if (state.files.get(path), state.modes.get(path)) != file},
         configs=configs,
         format=to_format,
-        serve=(START,) * is_stopped + (RESTART,) * is_outdated,
+        serve=(START,) * is_stopped + (RESTART,) * _is_outdated(cluster, host, state, program),
     )
+
+
+def _is_outdated(cluster: HostsCluster, host: Host, state: HostState, program: str) -> bool:
+    """Whether a node of the host runs with another version or other configs."""
+    return any(
+        member.properties in state.servers
+        and state.servers[member.properties].start_digest != host_files.start_digest(cluster, member, program)
+        for member in host.members
+    )
+
+
+def new_values(changes: Mapping[str, HostChange], config: str) -> list[str]:
+    """Return the distinct values that a config gets on nodes that had another value, or none."""
+    edits = (configs for change in changes.values() for configs in change.configs.values())
+    return sorted({new for configs in edits if config in configs and (new := configs[config][1]) is not None})
+
+
+def nodes_with_new_port(cluster: HostsCluster, states: Mapping[str, HostState], listener: str) -> list[LocalNode]:
+    """Return the running nodes whose server.properties has another port for this listener than the inventory."""
+    nodes = []
+    for host in (host for host in cluster.hosts if host.name in states):
+        state = states[host.name]
+        for member in (member for member in host.members if member.properties in state.servers):
+            old = written_listener(state, member, LISTENERS, listener)
+            new = parse_listeners(member.configs[LISTENERS]).get(listener)
+            if old and new and old[1] != new[1]:
+                nodes.append(member.node)
+    return nodes
+
+
+def written_listener(state: HostState, member: HostNode, config: str, name: str) -> tuple[str, int] | None:
+    """Return the host and port of a listener in a config of a node's server.properties; None if it has none."""
+    try:
+        return parse_listeners(parse_to_dict(state.files.get(member.properties) or "").get(config, "")).get(name)
+    except ValueError:  # somebody has edited the file
+        return None
 
 
 def config_changes(old: Mapping[str, str], new: Mapping[str, str]) -> dict[str, tuple[str | None, str | None]]:

@@ -18,6 +18,8 @@ DIRECTORY = "/var/lib/kafka"
 PORT = 9092
 CONTROLLER_PORT = 9093
 VOTERS = "controller.quorum.voters"
+LISTENERS, ADVERTISED = "listeners", "advertised.listeners"
+CLIENT_LISTENER, CONTROLLER_LISTENER = "PLAINTEXT", "CONTROLLER"
 MAX_BROKERS = 64  # per host
 PORT_STEP = 10  # between the ports of two brokers on the same host
 PLAIN_NAME = re.compile(r"[A-Za-z][A-Za-z0-9._-]*")  # needs no quotes in YAML, unless it is one of these words
@@ -109,6 +111,9 @@ def _host_node(
     own_configs = _properties(all_nodes, node, own_directories, configs)
     if cluster.dynamic:
         own_configs = _with_dynamic_quorum(own_configs)
+    # Apache Kafka takes the addresses of a static quorum from its voters. Before 3.9, it rejects this listener.
+    if node.controller_port is not None and (cluster.dynamic or cluster.server != KAFKA):
+        own_configs = _with_advertised_controller(own_configs, node)
     properties = cluster.path(f"server{suffix}.properties")
     log = cluster.path(f"log{suffix}")
     return HostNode(node, properties, own_directories, log, own_configs)
@@ -201,10 +206,10 @@ def _properties(
 ) -> dict[str, str]:
     """Return a node's configs as for a local cluster, but with listeners on all addresses of its host."""
     properties = node_configs.server_properties(all_nodes, node, ",".join(directories), extra)
-    ports = {"PLAINTEXT": node.port, "CONTROLLER": node.controller_port}
-    properties["listeners"] = ",".join(f"{name}://:{port}" for name, port in ports.items() if port is not None)
+    ports = {CLIENT_LISTENER: node.port, CONTROLLER_LISTENER: node.controller_port}
+    properties[LISTENERS] = ",".join(f"{name}://:{port}" for name, port in ports.items() if port is not None)
     if node.port is not None:
-        properties["advertised.listeners"] = f"PLAINTEXT://{node_configs.bootstrap_servers([node])}"
+        properties[ADVERTISED] = f"{CLIENT_LISTENER}://{node_configs.bootstrap_servers([node])}"
     return properties
 
 
@@ -212,6 +217,23 @@ def _with_dynamic_quorum(configs: dict[str, str]) -> dict[str, str]:
     """Replace controller.quorum.voters with controller.quorum.bootstrap.servers; the metadata log has the voters."""
     voters = configs.pop(VOTERS).split(",")
     return configs | {"controller.quorum.bootstrap.servers": ",".join(voter.partition("@")[2] for voter in voters)}
+
+
+def _with_advertised_controller(configs: dict[str, str], node: LocalNode) -> dict[str, str]:
+    """Advertise the controller at its host's address. The default is the machine's own name, which may not resolve."""
+    listener = f"{CONTROLLER_LISTENER}://{node_configs.bootstrap_servers([node._replace(port=node.controller_port)])}"
+    return configs | {ADVERTISED: ",".join(filter(None, (configs.get(ADVERTISED), listener)))}
+
+
+def without_advertised_controller(host: Host) -> Host:
+    """Return the host with the configs that kcli 1.2.0 and earlier wrote: its controller is not advertised."""
+    first, *others = host.members
+    configs = dict(first.configs)
+    if first.node.port is None:
+        configs.pop(ADVERTISED, None)
+    else:
+        configs[ADVERTISED] = configs[ADVERTISED].partition(",")[0]
+    return host._replace(members=(first._replace(configs=configs), *others))
 
 
 def choose_hosts(cluster: HostsCluster, names: Sequence[str]) -> tuple[Host, ...]:

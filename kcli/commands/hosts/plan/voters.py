@@ -80,6 +80,17 @@ def _has_new_disk(quorum: Quorum, node: int) -> bool:
     )
 
 
+def has_old_address(quorum: Quorum, node: int, address: tuple[str, int]) -> bool:
+    """Whether the quorum lists a voter at another host or port than `address`, and the voter has yet to correct that.
+
+    A follower reports its address after a fetch timeout. The leader does not, and neither does a node with a new disk.
+    """
+    listed = {(host.lower(), port) for voter in quorum.nodes if voter.id == node for _, host, port in voter.listeners}
+    is_follower = node != quorum.leader and any(voter.id == node for voter in quorum.voters)
+    is_listed = (address[0].lower(), address[1]) in listed  # Apache Kafka ignores the case of host names, too
+    return is_follower and bool(listed) and not is_listed and not _has_new_disk(quorum, node)
+
+
 def has_majority_without(quorum: Quorum, host: Host) -> bool:
     """Whether a majority of the voters is in sync without this host."""
     in_sync, own = voters_in_sync(quorum), {member.node.id for member in host.members}

@@ -19,7 +19,7 @@ RESPONSE_S = 30.0
 NO_PYTHON = 97  # an exit code that no other program uses
 CHUNK = 1 << 18
 # The actions that do not change a host. The port actions belong to the connectivity test.
-READING = ("ping", "describe", "failure", "open-ports", "close-ports", "reach")
+READING = ("ping", "describe", "query", "failure", "open-ports", "close-ports", "reach")
 # The local Python's minor version comes first: hosts that have it can use our compiled packages.
 PYTHONS = tuple(
     dict.fromkeys((f"python3.{sys.version_info.minor}", "python3", *(f"python3.{n}" for n in range(16, 10, -1))))

@@ -20,6 +20,7 @@ def main() -> None:
         "reach": ports.reach,
         "write": files.write,
         "unpack": files.unpack,
+        "query": service.query,
         "call": service.call,
         "serve": service.serve,
         "failure": service.failure,

@@ -39,13 +39,18 @@ FULL_DISK_BYTES = 1 << 20  # a disk with less free space counts as full
 _started: list[tuple[str, dict[str, Any], int]] = []
 
 
-def call(request: Request) -> Response:
+def query(request: Request) -> Response:
     """Run the command line in the request's `words` on this host, and return its standard output.
 
-    Raises Rejection if the command fails.
+    It is for commands that change nothing. Raises Rejection if the command fails.
     """
+    return {"output": _run(request["words"])}
+
+
+def call(request: Request) -> Response:
+    """Like `query`, but for a command that changes the host: it waits for the changes of other sessions."""
     with locked(request["home"]):
-        return {"output": _run(request["words"])}
+        return query(request)
 
 
 def _run(words: list[str]) -> str:

@@ -7,8 +7,8 @@ The data has a cluster description, the hosts' state, their problems, and what w
     join NAME..., leave NAME   prints the hosts of the new description
     look              lines `HOST WORD...`; prints the problems, or what `up` would change
 
-Hosts without a line are as `up` leaves them. Words: NAME=VALUE (a config that the node runs with), systemd, and those
-in WORDS.
+Hosts without a line are as `up` leaves them. Words: NAME=VALUE (a config that the node runs with), systemd,
+unadvertised (kcli 1.2.0 wrote its configs), and those in WORDS.
 """
 
 import json
@@ -19,6 +19,7 @@ import jsonschema
 import pytest
 import yaml
 
+from kcli.client.model.nodes import Quorum, QuorumNode, QuorumReplica
 from kcli.commands.hosts import render
 from kcli.commands.hosts.model import (
     DataDirectory,
@@ -185,10 +186,12 @@ def state_with(cluster: HostsCluster, host: Host, words: list[str]) -> HostState
     old = dict(word.split("=", 1) for word in words if "=" in word)
     first = host.members[0]
     before = host._replace(members=(first._replace(configs={**first.configs, **old}), *host.members[1:]))
+    if "unadvertised" in words:
+        before = description.without_advertised_controller(before)
     state = state_after_up(cluster, before, systemd="systemd" in words)
     for word in words:
         kind, _, value = word.partition(":")
-        if "=" not in word and kind != "systemd":
+        if "=" not in word and kind not in ("systemd", "unadvertised"):
             state = WORDS[kind](state, value)
     return state
 
@@ -276,6 +279,38 @@ def test_new_descriptions_are_valid() -> None:
         cluster = description.parse_description(yaml.safe_load(text))
         assert [host.name for host in cluster.hosts] == names
         assert len(cluster.voters) == (3 if len(names) >= 3 else 1)
+
+
+@pytest.mark.parametrize(
+    ("server", "quorum", "advertised"),
+    [
+        ("kcli", "dynamic", ["PLAINTEXT://h1:9092,CONTROLLER://h1:9093", "CONTROLLER://[fd00::2]:9093"]),
+        ("kcli", "static", ["PLAINTEXT://h1:9092,CONTROLLER://h1:9093", "CONTROLLER://[fd00::2]:9093"]),
+        ("kafka", "dynamic", ["PLAINTEXT://h1:9092,CONTROLLER://h1:9093", "CONTROLLER://[fd00::2]:9093"]),
+        ("kafka", "static", ["PLAINTEXT://h1:9092", None]),  # Kafka before 3.9 rejects the listener
+    ],
+)
+def test_controllers_advertise_the_address_of_the_inventory(server: str, quorum: str, advertised: list[str]) -> None:
+    hosts = {
+        "h1": {"id": 1, "roles": ["broker", "controller"]},
+        "h2": {"id": 2, "roles": ["controller"], "address": "fd00::2"},
+        "h3": {"id": 3},
+    }
+    document = {"cluster_id": "a", "server": server, "program": "/opt/kafka", "quorum": quorum, "hosts": hosts}
+    configs = [host.members[0].configs for host in description.parse_description(document).hosts]
+    assert [own.get("advertised.listeners") for own in configs] == [*advertised, "PLAINTEXT://h3:9092"]
+
+
+@pytest.mark.parametrize(
+    ("node", "port", "is_old"),
+    [(2, 9193, True), (2, 9093, False), (1, 9193, False), (3, 9193, False), (4, 9193, False), (5, 9193, False)],
+    ids=["follower", "same port", "leader", "new disk", "no address", "observer"],
+)
+def test_only_a_follower_corrects_its_address_in_the_quorum(node: int, port: int, is_old: bool) -> None:
+    members = tuple(QuorumReplica(voter, "old", 0, 1, 1) for voter in (1, 2, 3, 4))
+    observers = tuple(QuorumReplica(observer, "new", 0, 2, 2) for observer in (3, 5))
+    addresses = tuple(QuorumNode(listed, (("CONTROLLER", f"Host{listed}", 9093),)) for listed in (1, 2, 3, 5))
+    assert voters.has_old_address(Quorum(1, 1, 0, members, observers, addresses), node, (f"HOST{node}", port)) == is_old
 
 
 @pytest.mark.parametrize("cores", [0, 65])

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kcli.commands.hosts.ssh import keeper, session
-from kcli.commands.hosts.ssh.remote import files, operator_lock, ports, processes
+from kcli.commands.hosts.ssh.remote import files, operator_lock, ports, processes, service
 from kcli.commands.hosts.ssh.remote.messages import MARK, Rejection
 from tests.support.machines.systems import linux_only
 from tests.support.waiting import free_port, until
@@ -77,6 +77,12 @@ def test_the_remote_program_needs_only_the_standard_library() -> None:
     assert responses[0] == f'{MARK}{{"results": []}}'
     assert responses[1].startswith(f'{MARK}{{"refused": "/proc/none')
     assert (done.stderr, done.returncode) == (b"", 0)
+
+
+def test_only_a_command_that_changes_the_host_takes_its_lock(tmp_path: Path) -> None:
+    request = {"home": str(tmp_path), "words": ["echo", "a"]}
+    assert (service.query(request), os.listdir(tmp_path)) == ({"output": "a\n"}, [])
+    assert (service.call(request), os.listdir(tmp_path)) == ({"output": "a\n"}, [".lock"])
 
 
 def test_archive_with_a_path_outside_the_target_directory_is_rejected(

@@ -1,0 +1,189 @@
+"""kcli hosts up, stop and remove, on hosts in memory."""
+
+import pytest
+
+from kcli.errors import Failure
+from kcli_protocol.errors import ErrorCode
+from tests.support.machines.memory_hosts import PROPERTIES, MemoryHosts
+
+MIN_ISR_WARNING = (
+    "! Warning: min.insync.replicas=2 has no effect, because the cluster's dynamic default is 1.\n"
+    "! To change that: kcli configs --alter --broker-defaults --add-config min.insync.replicas=2 "
+    "--bootstrap-server host1:9092,host2:9092,host3:9092,host4:9092"
+)
+DRAIN_FIRST = "! host4 holds replicas of 1 partitions.\n! First: kcli hosts drain host4\nexit 1"
+
+
+@pytest.fixture
+def hosts(tmp_path, monkeypatch):
+    return MemoryHosts(tmp_path, monkeypatch)
+
+
+def starts(hosts):
+    return [host.starts for host in hosts.hosts.values()]
+
+
+def fail_with(message):
+    def fail():
+        raise Failure(message)
+
+    return fail
+
+
+def test_a_dry_run_shows_the_restarts_of_an_installed_program(hosts):
+    hosts.edit("settings: {}", "settings: {num.partitions: 2}")
+    plan = hosts("up --dry-run")
+    assert (plan.count("restart node"), "!" in plan, starts(hosts)) == (4, False, [1, 1, 1, 1])
+
+
+def test_kafka_before_4_restarts_although_it_cannot_list_its_features(hosts):
+    hosts.hosts["host1"].hooks["query"] = fail_with("kafka-storage: error: invalid choice: 'version-mapping'")
+    hosts.edit("settings: {}", "settings: {num.partitions: 2}")
+    assert hosts("up --dry-run").count("restart node") == 4
+    for host in hosts.hosts.values():
+        host.files["/opt/older/bin/kafka-server-start.sh"] = ("", 0o755)
+    assert hosts("upgrade --rolling --to /opt/older --yes").endswith("'version-mapping'\nexit 1")
+
+
+def test_a_program_that_fails_is_not_rolled_out(hosts):
+    hosts.hosts["host1"].hooks["query"] = fail_with("java: not found")
+    hosts.edit("settings: {}", "settings: {num.partitions: 2}")
+    assert hosts("up --yes") == "! java: not found\nexit 1"
+
+
+def test_only_the_run_that_sets_min_isr_warns_of_a_dynamic_default(hosts):
+    hosts.script("set '' min.insync.replicas=1")
+    hosts.edit("settings: {}", "settings: {min.insync.replicas: 2}")
+    assert hosts("up --yes").endswith(f"host4:9092\n{MIN_ISR_WARNING}")
+    assert "!" not in hosts("up --yes")
+    hosts.edit("{min.insync.replicas: 2}", "{}")
+    assert "!" not in hosts("up --yes")
+    assert hosts.world.configs[""] == {"min.insync.replicas": "1"}
+
+
+@pytest.mark.parametrize("default", ["min.insync.replicas=2", "num.io.threads=12"])
+def test_a_min_isr_that_takes_effect_gets_no_warning(hosts, default):
+    hosts.script(f"set '' {default}")
+    hosts.edit("settings: {}", "settings: {min.insync.replicas: 2, num.io.threads: 8}")
+    assert "!" not in hosts("up --yes")
+
+
+def test_up_succeeds_if_the_dynamic_default_cannot_be_read(hosts):
+    hosts.edit("settings: {}", "settings: {min.insync.replicas: 2}")
+    refusal = f"refuse {ErrorCode.REQUEST_TIMED_OUT.value} describe_configs"
+    hosts.hosts["host1"].hooks["serve"] = lambda: hosts.script(refusal)  # the active controller restarts last
+    last_line = hosts("up --yes").splitlines()[-1]
+    assert last_line.startswith("! Warning: it is unknown whether min.insync.replicas=2 has an effect: ")
+
+
+@pytest.mark.parametrize("line", ["up", "upgrade --rolling --to /opt/kafka", "add host4"])
+def test_a_new_port_of_running_brokers_is_refused_but_can_be_previewed(hosts, line):
+    files = dict(hosts.hosts["host1"].files)
+    hosts.edit("\nport: 9092", "\nport: 9192")
+    assert "!" not in hosts(f"{line} --dry-run")
+    assert hosts(f"{line} --yes") == (
+        "! Broker 1 is running, and a rolling restart cannot change its port to 9192.\n"
+        "! Restore the old port, or repeat the command after: kcli hosts stop\n"
+        "exit 1"
+    )
+    assert hosts.hosts["host1"].files == files
+
+
+def test_the_advice_for_two_new_ports_does_not_stop_the_controllers(hosts):
+    hosts.edit("port: 909", "port: 919")
+    assert hosts("up --yes").endswith("\n! Restore the old port, and first change only controller_port.\nexit 1")
+
+
+def test_a_stopped_cluster_gets_a_new_port(hosts):
+    hosts("stop --yes")
+    hosts.edit("\nport: 9092", "\nport: 9192")
+    hosts.world.brokers = {node: broker._replace(port=9192) for node, broker in hosts.world.brokers.items()}
+    assert "The cluster is up.\n  brokers  host1:9192," in hosts("up --yes")
+
+
+@pytest.mark.parametrize("port", ["9192", "none"])
+def test_a_file_with_another_port_than_its_running_broker_is_corrected(hosts, port):
+    files = hosts.hosts["host1"].files
+    text, mode = files[PROPERTIES]
+    files[PROPERTIES] = (text.replace(":9092", f":{port}"), mode)
+    assert "The cluster is up." in hosts("up --yes")
+    assert files[PROPERTIES] == (text, mode)
+
+
+def test_no_further_controller_restarts_until_the_quorum_knows_a_new_port(hosts):
+    hosts.edit("controller_port: 9093", "controller_port: 9193")
+    assert "! The controllers have not learned the new address of node 2 after 0 s.\n" in hosts("up --yes --timeout 0")
+    assert starts(hosts) == [1, 2, 1, 1]
+
+
+def test_a_new_controller_port_rolls_through_the_cluster(hosts):
+    hosts.edit("controller_port: 9093", "controller_port: 9193")
+    for node in (2, 3):  # the leader does not report its port
+        hosts.hosts[f"host{node}"].hooks["serve"] = lambda node=node: hosts.world.controller_ports.update({node: 9193})
+    assert "!" not in hosts("up --yes --timeout 0")
+    assert starts(hosts) == [2, 2, 2, 2]
+
+
+def test_a_rolling_restart_does_not_wait_for_a_port_that_only_the_inventory_has(hosts):
+    hosts.edit("controller_port: 9093", "controller_port: 9193")
+    assert "!" not in hosts("restart --rolling --timeout 0")
+
+
+@pytest.mark.parametrize(
+    ("option", "result"),
+    [("", "host4  stopped"), ("--dry-run", "Would stop the nodes of host4.\nNothing was changed.")],
+)
+def test_stop_warns_of_a_partition_that_goes_offline(hosts, option, result):
+    hosts.script("topic only 4:4:4")
+    assert hosts(f"stop host4 {option}") == f"{result}\n! Warning: without node 4, 1 partition would be offline."
+
+
+def test_a_harmless_stop_is_quiet(hosts):
+    hosts.script("topic orders 4:432:432\ntopic elsewhere 1:1:1")
+    assert hosts("stop host4") == "host4  stopped"
+
+
+@pytest.mark.parametrize(
+    ("moment", "starts_of_host1"), [("close-ports", 1), ("serve", 2)], ids=["before the prompt ends", "during restarts"]
+)
+def test_remove_keeps_a_host_that_has_got_a_partition_meanwhile(hosts, moment, starts_of_host1):
+    hosts.edit("settings: {}", "settings: {num.partitions: 2}")
+    hosts.hosts["host1"].hooks[moment] = lambda: hosts.script("topic late 4:4:4")
+    assert hosts("remove host4 --yes").endswith(DRAIN_FIRST)
+    assert hosts.hosts["host4"].servers
+    assert hosts.hosts["host1"].starts == starts_of_host1
+
+
+def test_remove_ignores_new_partitions_on_other_hosts(hosts):
+    hosts.hosts["host2"].hooks["close-ports"] = lambda: hosts.script("topic late 1:1:1")
+    assert "!" not in hosts("remove host4 --yes")
+    assert (hosts.hosts["host4"].servers, [*hosts.world.brokers]) == ({}, [1, 2, 3])
+
+
+@pytest.mark.parametrize("option", ["", "--accept-data-loss"])
+def test_a_broker_that_leads_and_responds_is_not_lost_with_its_ssh(hosts, option):
+    hosts.script("topic only 4:4:4")
+    hosts.hosts["host4"].deny_ssh()
+    assert hosts(f"remove host4 --yes {option}") == DRAIN_FIRST
+
+
+@pytest.mark.parametrize(
+    "state",
+    ["topic only 4:4:4\nmute 4", "topic only -:4::4\nbroker 4 gone", "topic only -:4::4"],
+    ids=["not fenced yet", "fenced", "responds but cannot lead"],
+)
+def test_a_host_that_cannot_be_drained_can_be_given_up(hosts, state):
+    hosts.script(state)
+    hosts.hosts["host4"].deny_ssh()
+    assert "add --accept-data-loss" in hosts("remove host4 --yes")
+    assert "the records of only-0 are lost" in hosts("remove host4 --accept-data-loss --dry-run")
+
+
+def test_remove_loses_only_the_records_that_it_has_listed(hosts):
+    hosts.script("topic only -:4::4\nmute 4")
+    hosts.hosts["host4"].deny_ssh()
+    hosts.hosts["host2"].hooks["close-ports"] = lambda: hosts.script("topic late 4:4:4")
+    assert hosts("remove host4 --yes --accept-data-loss").endswith(
+        "! host4 was not removed: meanwhile, it has become the only host with all records of late-0.\n"
+        "! Repeat the command.\nexit 1"
+    )
