@@ -1,23 +1,49 @@
-"""python -m kcli, and the `kcli` script: run one command line, end with its exit code."""
+"""python -m kcli, and the `kcli` script: run one command line, end with its exit code.
 
-import codecs
-import gc
-import io
+Until `main` runs, Ctrl-C prints a traceback. So the imports at the top are of modules that Python has already loaded.
+"""
+
 import os
 import sys
-from contextlib import suppress
-from typing import Any, NoReturn
 
-from kcli.system.startup import prepare_process
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from types import FrameType
+    from typing import NoReturn
+
+INTERRUPTED = 130
 
 
-def main() -> NoReturn:
+def main() -> "NoReturn":
     """Run sys.argv. Ctrl-C exits with 130. A bug is reported in one line unless --debug is given.
 
     Called by a link named after one of Kafka's scripts, such as kafka-topics.sh, kcli runs that command.
     """
-    _open_standard_streams()
-    sys.stderr = _lenient_standard_error()
+    try:
+        sys.unraisablehook = _repeat_lost_interrupt
+        # Skip the interpreter's shutdown, which takes 10 ms: the command has closed its files and connections.
+        os._exit(_run_process())
+    except KeyboardInterrupt:
+        os._exit(INTERRUPTED)
+
+
+def _run_process() -> int:
+    try:
+        return _run_command()
+    except Exception as error:
+        if isinstance(error.__cause__, KeyboardInterrupt):  # Python 3.11 wraps it while a class is being created
+            return INTERRUPTED
+        _report_bug(error, with_traceback="--debug" in sys.argv)
+        return 1
+
+
+def _run_command() -> int:
+    import gc
+    from contextlib import suppress
+
+    from kcli.system.startup import keep_original_bytes, prepare_process, prepare_streams
+
+    prepare_streams()
     prepare_process()
     called = os.path.basename(sys.argv[0])
     is_script = called.startswith(("kafka-", "connect-")) or called.endswith(".sh")
@@ -31,77 +57,35 @@ def main() -> NoReturn:
             os.write(1, f"{version_line()}\n".encode())
         except OSError as error:
             sys.exit(f"Cannot write: {error.strerror}")
-        sys.exit(0)
+        return 0
     # Imports create thousands of long-lived objects, and the responses of a large cluster hundreds of thousands:
     # scanning them at Python's usual thresholds takes a third of the time.
     gc.set_threshold(300_000, 20, 20)
-    codecs.register_error("original bytes", _keep_original_bytes)
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(errors="original bytes")
+    keep_original_bytes()
+    from kcli.cli import run
+
     try:
-        from kcli.cli import run
-
-        code = run(args)
-    except KeyboardInterrupt:
-        code = 130
-    except Exception as error:
-        _report_bug(error, with_traceback="--debug" in args)
-        code = 1
-    with suppress(OSError):  # `run` has already reported lost output
-        sys.stdout.flush()
-    # Skip the interpreter's shutdown, which takes 10 ms: the command has closed its files and connections.
-    os._exit(code)
+        return run(args)
+    finally:
+        with suppress(OSError):  # `run` has already reported lost output
+            sys.stdout.flush()
 
 
-def _open_standard_streams() -> None:
-    """Open /dev/null for standard streams that the caller has closed.
+def _repeat_lost_interrupt(unraisable: "sys.UnraisableHookArgs") -> None:
+    """Raise Ctrl-C again if it has hit a finalizer, as one runs after each import. Python would print it and continue.
 
-    Otherwise the next file or connection would get their descriptors, and receive the printed output.
+    An exception cannot leave this hook either, so a profile function raises it at the next call or return outside.
     """
-    if None not in (sys.stdin, sys.stdout, sys.stderr):
+    interrupt = unraisable.exc_value
+    if not isinstance(interrupt, KeyboardInterrupt):
+        sys.__unraisablehook__(unraisable)
         return
-    while (opened := os.open(os.devnull, os.O_RDWR)) <= 2:
-        os.set_inheritable(opened, True)
-    os.close(opened)
-    sys.stdin = sys.stdin or os.fdopen(0, encoding="utf-8")
-    sys.stdout = sys.stdout or os.fdopen(1, "w", encoding="utf-8")
-    sys.stderr = sys.stderr or os.fdopen(2, "w", encoding="utf-8", closefd=False)  # `main` replaces this object
 
+    def raise_outside(frame: "FrameType", event: str, argument: object) -> None:
+        if frame.f_code is not _repeat_lost_interrupt.__code__:
+            raise interrupt  # this also removes the profile function
 
-class _LenientFile(io.FileIO):
-    """A file that drops what it cannot write, so that a failed message does not change a command's result."""
-
-    def write(self, data: Any, /) -> int:
-        unwritten = memoryview(data)
-        with suppress(OSError):
-            while unwritten:
-                unwritten = unwritten[os.write(self.fileno(), unwritten) :]
-        return len(data)
-
-
-def _lenient_standard_error() -> io.TextIOWrapper:
-    """Return a standard error stream that ignores write errors, as on a full disk or a closed terminal.
-
-    Python's own would raise an error in the middle of a command, or exit with code 120.
-    """
-    encoding = getattr(sys.stderr, "encoding", None) or "utf-8"
-    file = _LenientFile(2, "w", closefd=False)  # a BufferedWriter would repeat a write that Ctrl-C interrupts
-    return io.TextIOWrapper(file, encoding=encoding, errors="backslashreplace", line_buffering=True)
-
-
-def _keep_original_bytes(error: UnicodeError) -> tuple[str | bytes, int]:
-    """Encode characters that the output encoding lacks.
-
-    Undecodable file names keep their original bytes; other characters are escaped.
-    """
-    assert isinstance(error, UnicodeEncodeError)
-    text = error.object[error.start : error.end]
-    return b"".join(_encode(character) for character in text), error.end
-
-
-def _encode(character: str) -> bytes:
-    is_undecoded_byte = "\udc80" <= character <= "\udcff"  # Python's marks for bytes that it could not decode
-    return character.encode("ascii", "surrogateescape" if is_undecoded_byte else "backslashreplace")
+    sys.setprofile(raise_outside)
 
 
 def _report_bug(error: Exception, *, with_traceback: bool) -> None:

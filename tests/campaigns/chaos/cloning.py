@@ -8,6 +8,7 @@ the two commands the clone must respond as the source does.
 
 import argparse
 import json
+import re
 import shutil
 import signal
 import subprocess
@@ -32,6 +33,7 @@ from tests.support.workloads.clones import RandomTopics, admin_of, ends
 SIGNALS = (signal.SIGKILL, signal.SIGKILL, signal.SIGKILL, signal.SIGINT, signal.SIGTERM)
 MOST_KILLS, WAIT_S = 4, 120
 VALUE_BYTES, RATE = 1000, "300kB"  # a run takes a few seconds
+PYTHON_START_FAILURE = re.compile(rb'Fatal Python error: |Could not import runpy module|File "<frozen runpy>"')
 
 
 class Trial:
@@ -68,7 +70,8 @@ class Trial:
                 self._wait_for_a_random_moment(process)
                 self.kills += process.poll() is None
                 process.send_signal(self.rng.choice(SIGNALS))
-                assert b"Traceback" not in (errors := process.communicate(timeout=WAIT_S)[1]), errors.decode()
+                errors = process.communicate(timeout=WAIT_S)[1]
+                assert b"Traceback" not in errors or _ended_before_kcli(process.returncode, errors), errors.decode()
             if self.cluster.has_file(CLONE_STATE) and self.rng.random() < 0.3:
                 self._up()
                 local.kill_nodes(self.cluster.directories())
@@ -107,6 +110,16 @@ class Trial:
         with admin_of(self.source.bootstrap) as admin:
             latest = ends(admin, self.topics.topic_partitions)
         return clones.assert_same(self.topics, bootstrap, starts, latest, self.isolation_level)
+
+
+def _ended_before_kcli(exit_code: int, errors: bytes) -> bool:
+    """Whether Ctrl-C has ended Python's own start, where no program can prevent the traceback.
+
+    From kcli's first line on, the traceback of an error that ends the process has a frame of its entry point.
+    """
+    is_in_kcli = b'kcli/__main__.py", line' in errors or b'kcli/__init__.py", line' in errors
+    is_fatal = exit_code == -signal.SIGINT or (exit_code == 1 and PYTHON_START_FAILURE.search(errors) is not None)
+    return is_fatal and b"KeyboardInterrupt" in errors and not is_in_kcli
 
 
 def _is_in_sync(admin: clones.Admin) -> bool:

@@ -139,15 +139,61 @@ def test_ctrl_c_ends_with_130_and_no_traceback() -> None:
     assert process.returncode == 130
 
 
+INTERRUPTED_START = """
+import os, sys
+
+def press_ctrl_c(*arguments):
+    raise KeyboardInterrupt
+
+class Finalized:
+    __del__ = press_ctrl_c
+
+class Member:
+    __set_name__ = press_ctrl_c
+
+def at_import(event, arguments):
+    if event == "import" and arguments[0] not in imported:
+        imported.add(arguments[0])
+        if len(imported) == {number}:
+            {action}
+
+imported = set()
+sys.addaudithook(at_import)
+from kcli.__main__ import main
+main()
+"""
+
+
+def start_with(action: str, number: int) -> "subprocess.CompletedProcess[str]":
+    """Run `action` at an import of `kcli --version`. The first two are those of the package and its entry point."""
+    code = INTERRUPTED_START.format(action=action, number=number)
+    return subprocess.run([sys.executable, "-S", "-c", code, "--version"], cwd=ROOT, capture_output=True, text=True)
+
+
+@pytest.mark.parametrize(
+    ("action", "number"),
+    [("press_ctrl_c()", 3), ("Finalized()", 3), ("type('Owner', (), {'member': Member()})", 3), ("press_ctrl_c()", 25)],
+    ids=["first import", "finalizer", "new class", "later import"],
+)
+def test_ctrl_c_during_the_start_ends_with_130_and_no_traceback(action: str, number: int) -> None:
+    result = start_with(action, number)
+    assert (result.returncode, result.stdout, result.stderr) == (130, "", "")
+
+
+def test_another_error_of_a_finalizer_is_printed_and_ignored() -> None:
+    result = start_with("type('Broken', (), {'__del__': lambda self: 1 / 0})()", 3)
+    assert (result.returncode, "ZeroDivisionError" in result.stderr) == (0, True)
+
+
 INTERRUPTED_NOTICE = """
 import sys
-from kcli.__main__ import _lenient_standard_error
+from kcli.system.startup import prepare_streams
 
 def press_ctrl_c(frame, event, function):
     if event == "c_return" and function.__name__ == "write":
         raise KeyboardInterrupt
 
-sys.stderr = _lenient_standard_error()
+prepare_streams()
 try:
     sys.setprofile(press_ctrl_c)
     print("Waiting for new records.\\n", end="", file=sys.stderr)
@@ -200,7 +246,7 @@ def test_closed_or_full_streams_do_not_change_the_exit_code(tmp_path: Path, line
 
 def test_connections_never_reuse_the_descriptor_of_a_closed_stream(tmp_path: Path) -> None:
     """Otherwise the printed text would be sent to a broker."""
-    code = "import os; from kcli.__main__ import _open_standard_streams as o; o(); print(os.open('/dev/null', 0) > 2)"
+    code = "import os; from kcli.system.startup import prepare_streams as p; p(); print(os.open('/dev/null', 0) > 2)"
     result = shell(f'"{sys.executable}" -c "{code}" 2>&- <&-', tmp_path)
     assert result.stdout == "True\n"
 
