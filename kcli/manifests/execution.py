@@ -110,11 +110,12 @@ class Execution:
         outcome = journal.STOPPED
         try:
             with self._stop_requests:
-                self._continue_earlier_run()
+                throttled_topics = self._continue_earlier_run()
                 batches = [*_batches(self._plan.changes)]
                 for number, batch in enumerate(batches, start=1):
                     self._stop_requests.check()
                     self._apply(batch, credentials, render.progress(batch[0].step, number, len(batches)))
+                replicas.clear_throttles(self._admin, throttled_topics)
                 if self._plan.changes:
                     self._compare(expected)
             outcome = journal.DONE
@@ -128,9 +129,14 @@ class Execution:
             self._recorder.finish(journal.RUNNING if self._is_unknown else outcome)
         return Result(tuple(self._made), failures, exit_code, self._recorder.entry)
 
-    def _continue_earlier_run(self) -> None:
+    def _continue_earlier_run(self) -> list[str]:
+        """Clear the throttles of an earlier attempt. If its moves go on, return its topics instead, for the end."""
         self._recorder.confirm((), self._plan.seen)
-        replicas.clear_throttles(self._admin, undo.moved_topics(self._recorder.record))
+        topics = undo.moved_topics(self._recorder.record)
+        if replicas.are_moving(self._admin, topics):
+            return topics
+        replicas.clear_throttles(self._admin, topics)
+        return []
 
     def _apply(self, batch: Sequence[Change], credentials: Credentials, progress: str) -> None:
         """Apply a batch of changes, unless another client has changed their resources since the plan.
@@ -138,7 +144,8 @@ class Execution:
         Raises Failure, Stopped.
         """
         state = read_state(self._admin, [change.resource for change in batch])
-        changes, conflicts = diff.still_to_do(batch, self._plan.seen, state)
+        partly_moved = replicas.partly_moved(self._admin, self._plan, batch, state)
+        changes, conflicts = diff.still_to_do(batch, self._plan.seen, state, partly_moved)
         conflicts += self._no_longer_empty(changes)
         if conflicts:
             raise _failure("Somebody else has changed the cluster since the plan was made:", conflicts)

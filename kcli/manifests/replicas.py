@@ -6,8 +6,8 @@ from kcli.client.admin import Admin
 from kcli.client.model.moves import ANY, ReassignmentPlan, TargetReplicas
 from kcli.command_line.protection import current_connection
 from kcli.errors import Failure
-from kcli.manifests.kinds.topics import moves_in_progress
-from kcli.manifests.model import REPLICAS, Change, Step
+from kcli.manifests.kinds.topics import moves_in_progress, read_replica_counts
+from kcli.manifests.model import REPLICAS, TOPICS, Change, Plan, Resource, State, Step
 from kcli.printing import print_message
 from kcli.reassignments.fencing import FencingGuard
 from kcli.reassignments.layout import query_layout
@@ -72,12 +72,39 @@ def move(
     return apply_plan(admin, plan, options, Task(of_manifest=True), fencing_guard)
 
 
+def partly_moved(admin: Admin, plan: Plan, changes: Sequence[Change], state: State) -> set[Resource]:
+    """Return the topics of `changes` whose replication factor has changed since the plan, but only toward its goal.
+
+    The moves of an interrupted run continue while the next one plans and prompts. Each partition then has the number of
+    replicas that the plan has seen, or the new one. Any other number is somebody else's change.
+    """
+    factors = {
+        change.resource.name: int(str(change.new[REPLICAS]))
+        for change in changes
+        if change.step in STEPS
+        and change.resource in state
+        and state[change.resource][REPLICAS] != change.old[REPLICAS]
+    }
+    counts = read_replica_counts(admin, sorted(factors)) if factors else {}
+    changed_by_others = {
+        partition.topic
+        for partition, count in counts.items()
+        if count not in (plan.replica_counts.get(partition), factors[partition.topic])
+    }
+    return {Resource(TOPICS, name) for name in factors.keys() - changed_by_others}
+
+
+def are_moving(admin: Admin, topics: Collection[str]) -> bool:
+    """Return whether a partition of these topics is being reassigned."""
+    return bool(topics) and not {topic for topic, _ in moves_in_progress(admin)}.isdisjoint(topics)
+
+
 def clear_throttles(admin: Admin, topics: Collection[str]) -> None:
     """Remove the replication throttles that an earlier `apply` set for these topics.
 
-    Previous throttle values are restored. Does nothing while any reassignment is in progress.
+    Previous throttle values are restored. A throttle that a copy in progress uses stays.
     """
-    if topics and not moves_in_progress(admin):
+    if topics:
         steps = [entry for entry in journal.recent_entries(admin.cluster_id()) if entry.of_manifest]
         own = [entry for entry in steps if any(target.topic in topics for target in entry.plan)]
         for line in throttles.release_entries(admin, own).remaining:

@@ -3,7 +3,7 @@
 In a cluster it also has an ID. An edit of the ID creates or deletes the topic.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar
 
 from kcli.client.admin import Admin
@@ -113,10 +113,7 @@ class Topics(ConfigsKind):
 
     def read_cluster(self, admin: Admin, query: Query) -> Mapping[str, Values]:
         names = self.select(query, lambda: (topic.name for topic in admin.list_topics()))
-        # A partition has more replicas while it moves, and a move may begin or end between two requests.
-        moves = moves_in_progress(admin)
-        topics = admin.describe_topics(names)
-        moves |= moves_in_progress(admin)
+        topics, moves = _topics_and_moves(admin, names)
         configs = self.read_configs(admin, query, [topic.name for topic in topics])
         return {
             topic.name: {ID: topic.id, PARTITIONS: str(len(topic.partitions)), REPLICAS: _replicas(topic, moves)}
@@ -198,17 +195,34 @@ def moves_in_progress(admin: Admin) -> dict[TopicPartition, Reassignment]:
         return {}
 
 
+def read_replica_counts(admin: Admin, names: Sequence[str]) -> dict[TopicPartition, int]:
+    """Return the number of replicas of each partition of these topics, without those that are still being added."""
+    topics, moves = _topics_and_moves(admin, names)
+    return {partition: count for topic in topics for partition, count in _replica_counts(topic, moves).items()}
+
+
+def _topics_and_moves(admin: Admin, names: Sequence[str]) -> tuple[Sequence[Topic], dict[TopicPartition, Reassignment]]:
+    # A partition has more replicas while it moves, and a move may begin or end between two requests.
+    moves = moves_in_progress(admin)
+    topics = admin.describe_topics(names)
+    return topics, moves | moves_in_progress(admin)
+
+
+def _replica_counts(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> dict[TopicPartition, int]:
+    counts = {}
+    for partition in topic.partitions:
+        key = TopicPartition(topic.name, partition.id)
+        move = moves.get(key)
+        counts[key] = len(move.replicas) - len(move.adding) if move else len(partition.replicas)
+    return counts
+
+
 def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str:
     """Return a topic's replication factor, or the range of factors if the partitions differ.
 
     Replicas that are still being added are not counted.
     """
-    counts = {
-        len(move.replicas) - len(move.adding)
-        if (move := moves.get(TopicPartition(topic.name, partition.id)))
-        else len(partition.replicas)
-        for partition in topic.partitions
-    }
+    counts = {*_replica_counts(topic, moves).values()}
     if 0 in counts:
         return UNKNOWN_REPLICAS
     return str(min(counts)) if len(counts) == 1 else f"{min(counts)}{RANGE}{max(counts)}"

@@ -7,6 +7,7 @@ import sys
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.errors import Failure
 from kcli.manifests import execution, journal
 from kcli.manifests.plan.access import AccessChange, Use, own_losses, warnings
@@ -190,6 +191,132 @@ def test_undo_waits_for_the_moves_of_a_killed_run_and_clears_their_throttles(pla
     assert killed.manifest(*UNDO)[2] == 0
     assert [len(partition.replicas) for partition in killed.world.topics["orders"].partitions] == [1, 1]
     assert not has_throttles(killed)
+
+
+GROW = ("apply", "kafka.yaml", "--interval", "1", "--throttle", "1MB")
+RATES = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")
+
+
+class Answer(TerminalText):
+    """Says yes at the prompt, after `meanwhile` has happened."""
+
+    def __init__(self, meanwhile):
+        super().__init__("y\n")
+        self._meanwhile = meanwhile
+
+    def readline(self, *arguments):
+        self._meanwhile()
+        return super().readline(*arguments)
+
+
+def killed_while_moving(place, tmp_path_factory, command):
+    killed = Place(tmp_path_factory.mktemp("killed"))
+    before_each_request(place.world, lambda _: place.world.moves and not killed.world.topics and freeze(place, killed))
+    place.manifest(*command, "--yes")
+    killed.script("steps never")
+    return killed
+
+
+@pytest.fixture
+def growing(place, tmp_path_factory):
+    """A cluster on which `apply` was killed while it took the three partitions of t from one replica to three."""
+    place.script("broker 1 2 3 4\ntopic t 1:1:1 1:1:1 1:1:1")
+    place.write("topics: {t: {replicas: 3}}")
+    return killed_while_moving(place, tmp_path_factory, GROW)
+
+
+def replica_counts(place):
+    return [len(partition.replicas) for partition in place.world.topics["t"].partitions]
+
+
+def move(place, partition, replicas):
+    place.world.alter_partition_reassignments({TopicPartition(*partition): replicas})
+
+
+def finish(place, *indexes):
+    for index in indexes:
+        place.world.finish(TopicPartition("t", index))
+
+
+@pytest.mark.parametrize(("before", "at_prompt"), [((), (0,)), ((0,), (1,)), ((), (0, 1, 2))])
+def test_a_resumed_run_continues_if_its_moves_end_during_the_prompt(growing, monkeypatch, before, at_prompt):
+    finish(growing, *before)
+    monkeypatch.setattr(sys, "stdin", Answer(lambda: (finish(growing, *at_prompt), growing.script("steps 8"))))
+    assert growing.manifest(*GROW)[2] == 0
+    assert (replica_counts(growing), growing.world.moves, has_throttles(growing)) == ([3, 3, 3], {}, False)
+    assert growing.manifest(*UNDO)[2] == 0
+    assert replica_counts(growing) == [1, 1, 1]
+
+
+def test_a_resumed_undo_continues_if_a_move_ends_during_the_prompt(place, tmp_path_factory, monkeypatch):
+    place.script("topic t 1:12:12 1:12:12")
+    place.write("topics: {t: {replicas: 1}}")
+    place.manifest(*GROW, "--yes")
+    undo = ("undo", *GROW[2:])
+    killed = killed_while_moving(place, tmp_path_factory, undo)
+    monkeypatch.setattr(sys, "stdin", Answer(lambda: (finish(killed, 0), killed.script("steps 20"))))
+    assert killed.manifest(*undo)[2] == 0
+    assert (replica_counts(killed), killed.world.moves, has_throttles(killed)) == ([2, 2], {}, False)
+
+
+@pytest.mark.parametrize(("own", "shown"), [((), "1..2"), ((0,), "1..3")])
+def test_a_colleagues_other_replication_factor_is_a_conflict(growing, monkeypatch, own, shown):
+    def meanwhile():
+        move(growing, ("t", 1), (1, 2))
+        finish(growing, *own, 1)
+
+    monkeypatch.setattr(sys, "stdin", Answer(meanwhile))
+    _, error, code = growing.manifest(*GROW)
+    assert f"topic t: replicas was 1, and is now {shown}\n" in error
+    assert (code, replica_counts(growing)[1]) == (1, 2)
+
+
+def test_a_topic_that_is_deleted_before_its_replicas_change_is_a_conflict(growing, monkeypatch):
+    monkeypatch.setattr(sys, "stdin", Answer(lambda: (finish(growing, 0, 1, 2), growing.world.topics.pop("t"))))
+    _, error, code = growing.manifest(*GROW)
+    assert (code, "topic t was deleted\n" in error) == (1, True)
+
+
+def test_a_resumed_run_leaves_no_throttle_whenever_its_last_moves_end(growing, tmp_path_factory):
+    for polls in range(1, 12):
+        resumed = Place(tmp_path_factory.mktemp("resumed"))
+        freeze(growing, resumed)
+        resumed.world.lasts = polls
+        assert (resumed.manifest(*GROW, "--yes")[2], has_throttles(resumed)) == (0, False), polls
+
+
+def throttles(place):
+    configs = {
+        owner: {name: values[name] for name in values if "throttle" in name}
+        for owner, values in place.world.configs.items()
+    }
+    return {owner: values for owner, values in configs.items() if values}
+
+
+def test_a_resumed_run_clears_its_throttles_and_keeps_a_colleagues_and_a_permanent_one(place, tmp_path_factory):
+    place.script("broker 1 2 3\ntopic t 1:1:1")
+    place.world.configs["3"] = dict.fromkeys(RATES, "777")
+    place.write("topics: {t: {replicas: 3}}")
+    killed = killed_while_moving(place, tmp_path_factory, GROW)
+    finish(killed, 0)
+    move(killed, ("old", 0), (1, 2))
+    lists = {"leader.replication.throttled.replicas": "0:1", "follower.replication.throttled.replicas": "0:2"}
+    killed.world.configs["old"] = dict(lists)
+    assert killed.manifest(*GROW, "--yes")[2] == 0
+    shared = dict.fromkeys(RATES, "1000000")
+    assert throttles(killed) == {"old": lists, "1": shared, "2": shared, "3": dict.fromkeys(RATES, "777")}
+
+
+def test_a_resumed_run_clears_its_throttles_while_a_colleague_moves_the_same_topic(place, tmp_path_factory):
+    place.script("topic t 1:1:1 1:1:1")
+    place.write("topics: {t: {replicas: 2}}")
+    killed = killed_while_moving(place, tmp_path_factory, GROW)
+    finish(killed, 0, 1)
+    first, second = killed.world.topics["t"].partitions
+    move(killed, ("t", 0), second.replicas)
+    assert first.replicas != second.replicas
+    assert killed.manifest(*GROW, "--yes")[2] == 0
+    assert {item[:2] for items in throttles(killed)["t"].values() for item in items.split(",")} == {"0:"}
 
 
 def test_undo_keeps_later_changes_and_topics_with_records(place):
