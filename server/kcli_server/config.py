@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import field, replace
 
 from kcli_protocol import config_providers, properties
+from kcli_protocol.addresses import parse_address
 from kcli_protocol.config_providers import ValueSources
 from kcli_protocol.errors import Rejected
 from kcli_protocol.ids import NodeId
@@ -20,7 +21,6 @@ from kcli_server.model.configs.broker_replication import REPLICA_SELECTORS
 from kcli_server.model.configs.definition import REQUIRED, Type, Value, parse
 from kcli_server.model.configs.effective import BrokerConfig, default_of, log_defaults
 from kcli_server.model.configs.group_bounds import contradictions
-from kcli_server.model.configs.validators import host_and_port
 from kcli_server.model.connection_overrides import OVERRIDES, names, overrides
 from kcli_server.model.listener_config import BadConfig, Listener, resolve
 from kcli_server.model.zookeeper_advice import kraft_advice
@@ -308,7 +308,7 @@ class _ConfigValidator:
         known = f"replica.selector.class must name one of: {', '.join(REPLICA_SELECTORS)}"
         self.require("replica.selector.class", selector is None or selector in REPLICA_SELECTORS, known)
         dirs = self.log_dirs()
-        servers = (host_and_port(server) for server in self.words("controller.quorum.bootstrap.servers"))
+        servers = (parse_address(server) for server in self.words("controller.quorum.bootstrap.servers"))
         return NodeConfig(
             path=self.path,
             node_id=NodeId(self.number("node.id")),
@@ -334,7 +334,7 @@ class _ConfigValidator:
         voters = []
         for text in self.words(name):
             voter, _, address = text.partition("@")
-            host_port = host_and_port(address)
+            host_port = parse_address(address)
             assert host_port is not None, text
             voters.append(Voter(NodeId(int(voter)), *host_port))
         self.require(

@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from kcli.client.connection import Address, contexts, properties, registry_configs
 from kcli.client.connection.registry_configs import RegistryIdentity
+from kcli.client.connection.routes import LOOPBACK
 from kcli.errors import Failure
 
 READ_ONLY = "read-only"
@@ -66,7 +67,19 @@ def applicable_mark(
 def _is_of_cluster(mark: Mark, cluster_id: str | None, addresses: Collection[Address]) -> bool:
     if mark.cluster_id and cluster_id:
         return mark.cluster_id == cluster_id
-    return not {*mark.addresses}.isdisjoint(addresses)
+    return not {*map(_one_spelling, mark.addresses)}.isdisjoint(map(_one_spelling, addresses))
+
+
+def _one_spelling(address: Address) -> Address:
+    """Return the same value for all spellings of an address. Names are not resolved: clusters may share a gateway."""
+    import ipaddress  # only a mark without a cluster id needs it
+
+    host = address[0].lower().removesuffix(".").partition("%")[0]
+    with suppress(ValueError):  # a host name
+        number = ipaddress.ip_address(host)
+        number = getattr(number, "ipv4_mapped", None) or number
+        host = "localhost" if number.is_unspecified or str(number) in LOOPBACK else str(number)
+    return host, address[1]
 
 
 def _marks_of_registry(marks: Sequence[Mark], registry: RegistryIdentity) -> list[Mark]:

@@ -14,6 +14,7 @@ from kcli.client.connection import Address
 from kcli.errors import ConfigurationError, UnreadableFile
 from kcli.printing import print_message
 from kcli.system import input_files
+from kcli_protocol.addresses import MAX_PORT, split_address
 
 if TYPE_CHECKING:
     from kcli_protocol.config_providers import ValueSources
@@ -180,24 +181,21 @@ def has_secret(word: str) -> bool:
 
 
 def parse_addresses(text: str, config: str = "bootstrap.servers") -> tuple[Address, ...]:
-    """Parse `host:port,host:port`; IPv6 addresses are in brackets. Raises ConfigurationError with Kafka's message."""
+    """Parse `host:port,host:port`. Raises ConfigurationError with Kafka's message."""
     addresses = []
     for entry in filter(None, (part.strip() for part in text.split(","))):
         reported_text = text if "@" in text else entry  # a comma may have split a password
-        match = re.fullmatch(r"(?:[A-Za-z_]\w*://)?(\[[0-9a-fA-F:.%]+\]|[^\s:/\[\]]+):([0-9]+)", entry)
-        if not match:
+        address = split_address(entry)
+        if address is None:
             advice = ("Write it as HOST:PORT, e.g. localhost:9092.", advice_on_value(entry))
             raise ConfigurationError(
                 f"Invalid url in {config}: {shown_address(reported_text)}", " ".join(filter(None, advice))
             )
-        host = match[1].strip("[]")
-        digits = match[2].lstrip("0") or "0"
-        port = int(digits[:6])  # more than six are too many in any case, and Python reads no more than 4,300
-        if not 0 < port < 65536:
+        if not 0 < address[1] <= MAX_PORT:
             raise ConfigurationError(
                 f"Invalid port in {config}: {shown_address(reported_text)}", "A port is a number from 1 to 65535."
             )
-        addresses.append((host, port))
+        addresses.append(address)
     if not addresses:
         raise ConfigurationError(
             f"No resolvable bootstrap urls given in {config}", "Write it as HOST:PORT, e.g. localhost:9092."

@@ -8,6 +8,8 @@ import re
 from collections.abc import Iterable, Mapping
 
 from kcli.errors import ConfigurationError, few_of
+from kcli_protocol.addresses import MAX_PORT as MAX_PORT
+from kcli_protocol.addresses import parse_address
 
 Address = tuple[str, int]
 LOOPBACK = ("localhost", "127.0.0.1", "::1")
@@ -17,11 +19,9 @@ CONNECT_TO = "kcli.routes"  # ADVERTISED_HOST:PORT=HOST:PORT,...
 OPTIONS = {PROXY: "--proxy", CONNECT_TO: "--connect-to"}
 GUIDE = "docs/guides/connecting.md, 'Tunnels'"
 SOCKS_PORT = 1080
-MAX_PORT = 65535
 _HOST = r"\[[0-9a-fA-F:.]+\]|[\w.-]+"
 # In curl, socks5h means that the proxy resolves names. Here it always does.
 _PROXY_URL = rf"(?i:socks5h?)://(?:([^/:@]+):([^/]+)@)?({_HOST})(?::([0-9]{{1,5}}))?/?"
-_ADDRESS = rf"({_HOST}|[0-9a-fA-F.]*:[0-9a-fA-F.]*:[0-9a-fA-F:.]*):([0-9]{{1,5}})"
 
 
 class Proxy:
@@ -147,10 +147,10 @@ def format_address(address: Address) -> str:
 
 
 def _parse_rule(text: str) -> tuple[Address, Address]:
-    match = re.fullmatch(f"{_ADDRESS}={_ADDRESS}", text.strip())
-    if not match or not all(0 < int(port) <= MAX_PORT for port in (match[2], match[4])):
+    advertised, reachable = map(parse_address, text.strip().partition("=")[::2])
+    if not (advertised and reachable and advertised[1] and reachable[1]):
         raise ConfigurationError(
             f"Invalid value of --connect-to: '{text.rpartition('@')[2]}'",
             "Write the advertised address, then the reachable one: kafka:9092=localhost:19092",
         )
-    return (match[1].strip("[]").lower(), int(match[2])), (match[3].strip("[]"), int(match[4]))
+    return (advertised[0].lower(), advertised[1]), reachable

@@ -8,6 +8,7 @@ from kcli_protocol.config_providers import ValueSources
 from kcli_protocol.ids import NodeId
 from kcli_server import config
 from kcli_server.config import ConfigError, NodeConfig, Voter
+from kcli_server.model.configs.validators import Voters
 from kcli_server.model.listener_config import Listener
 
 BASE = {
@@ -74,11 +75,18 @@ def test_broker_only_node_reads_controller_quorum_bootstrap_servers() -> None:
         process_roles="broker",
         listeners="PLAINTEXT://:0",
         controller_quorum_voters=None,
-        controller_quorum_bootstrap_servers="one:1,[::1]:2",
+        controller_quorum_bootstrap_servers="one:1,[::1]:2,::1:3,IN-HOUSE://:4",
     )
     assert (node.is_broker, node.is_controller) == (True, False)
-    assert node.bootstrap_servers == (("one", 1), ("::1", 2))
+    assert node.bootstrap_servers == (("one", 1), ("::1", 2), ("::1", 3), ("localhost", 4))
     assert node.listeners == node.advertised_listeners == (Listener("PLAINTEXT", "", 0),)
+
+
+def test_a_voter_has_any_spelling_of_an_address_that_others_can_reach() -> None:
+    name = "controller.quorum.voters"
+    assert Voters().rejection(name, ("1@::1:9093", "2@:9094", "3@[fe80::1%eth0]:9095")) is None
+    assert Voters().rejection(name, ("1@[0.0.0.0]:9093",)) == "Host string (0.0.0.0) is not routeable"
+    assert "should be in the form" in Voters().rejection(name, ("1@::1",))
 
 
 def test_controller_only_node_has_no_advertised_listeners() -> None:

@@ -2,6 +2,7 @@
 
 import re
 
+from kcli_protocol.addresses import parse_address
 from kcli_protocol.values import value_class
 from kcli_server.model.configs.definition import Value, invalid_value_message, java_double
 
@@ -163,7 +164,7 @@ class Addresses:
     def rejection(self, name: str, value: Value) -> str | None:
         if not isinstance(value, tuple):
             return f"Invalid value null for configuration {name}"
-        bad = next((text for text in value if host_and_port(text) is None), None)
+        bad = next((text for text in value if parse_address(text) is None), None)
         if bad is None:
             return None
         return (
@@ -199,12 +200,12 @@ class Voters:
             return f"Invalid value null for configuration {name}"
         for text in value:
             voter, at, address = text.partition("@")
-            if not at or not voter.isdecimal() or host_and_port(address) is None:
+            if not at or not voter.isdecimal() or (host_port := parse_address(address)) is None:
                 return (
                     f"Invalid configuration value for {name}. "
                     "Each entry should be in the form `{id}@{host}:{port}`."
                 )  # fmt: skip
-            if address.startswith("0.0.0.0:"):
+            if host_port[0] == "0.0.0.0":
                 return "Host string (0.0.0.0) is not routeable"
         return None
 
@@ -213,7 +214,7 @@ class Voters:
 
 
 def host_and_port(text: str) -> tuple[str, int] | None:
-    """Parse `host:port` or `[IPv6 address]:port`. Returns None if it is neither."""
+    """Parse the address of an HTTP listener: `host:port` or `[IPv6 address]:port`. Returns None if it is neither."""
     match = _ADDRESS.fullmatch(text)
     return None if match is None or int(match[2]) > 65535 else (match[1].strip("[]"), int(match[2]))
 

@@ -263,6 +263,21 @@ def test_read_only_applies_to_any_address_of_the_cluster_until_lifted(kcli, node
     assert kcli("topics create --topic lifted").code == 0
 
 
+@pytest.mark.parametrize(("level", "error"), [("--read-only", READ_ONLY), ("--protected", NEEDS_YES)])
+def test_a_level_holds_for_every_spelling_and_source_of_an_address(kcli, node, level, error, monkeypatch):
+    kcli(f"context set prod {level}")
+    for address in (f":{node.port}", f"IN-HOUSE://[localhost]:{node.port}", f"::ffff:{HOST}:{node.port}"):
+        Path("client.properties").write_text(f"bootstrap.servers={address}")
+        kcli(f"context set other -b {address}")
+        typed = (f"-b {address}", f"-X bootstrap.servers={address}")
+        for source in (*typed, "--command-config client.properties", "--context other"):
+            assert kcli(f"topics create spelled {source}") == (1, "", error)
+        assert kcli(f"topics create spelled -b {address} {address}").err.endswith(error)
+        with monkeypatch.context() as patch:
+            patch.setenv(contexts.ADDRESS, address)
+            assert kcli("topics create spelled") == (1, "", error)
+
+
 def test_offline_cluster_can_be_made_read_only_by_its_address(kcli):
     address = f"{HOST}:{free_port()}"
     result = kcli(f"context set prod --bootstrap-server {address} --read-only")

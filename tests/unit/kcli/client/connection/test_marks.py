@@ -1,11 +1,13 @@
 """Which read-only or protected mark applies to a cluster."""
 
+from itertools import chain
 from pathlib import Path
 
 import pytest
 
 from kcli.client.connection import contexts
 from kcli.client.connection.marks import PROTECTED, READ_ONLY, Mark, applicable_mark, stored_marks
+from kcli.client.connection.properties import parse_addresses
 from kcli.client.connection.registry_configs import RegistryIdentity
 
 ADDRESS, OTHER_ADDRESS = ("kafka-1", 9092), ("10.0.0.1", 9092)
@@ -85,3 +87,21 @@ def test_a_mark_has_the_addresses_of_its_contexts_client_properties(bootstrap, a
     path.write_text(f"bootstrap.servers={bootstrap}")
     contexts.save(contexts.Contexts(None, {"prod": {"command-config": str(path), "protection": READ_ONLY}}))
     assert stored_marks() == [Mark(READ_ONLY, "prod", None, addresses)]
+
+
+SPELLINGS = (
+    (":1", "LocalHost.:1", "127.0.0.1:1", "::1:1", "[::1%lo]:1", "::ffff:127.0.0.1:1", ":::1", "IN-HOUSE://0.0.0.0:1"),
+    ("[2001:db8::a]:1", "2001:DB8:0:0:0:0:0:A:1"),
+    ("kafka:1", "[Kafka]:01"),
+    ("127.0.0.2:1",),
+    (":2",),
+)
+
+
+@pytest.mark.parametrize("spellings", SPELLINGS)
+def test_a_mark_without_a_cluster_id_covers_every_spelling_of_its_address_and_no_other(spellings):
+    for marked in spellings:
+        mark = Mark(PROTECTED, "prod", None, parse_addresses(marked))
+        typed = chain.from_iterable(SPELLINGS)
+        covered = [text for text in typed if applicable_mark([mark], None, parse_addresses(text), fail_if_called)]
+        assert covered == [*spellings]

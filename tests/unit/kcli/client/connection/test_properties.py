@@ -76,13 +76,22 @@ def test_key_value_arguments_are_split_at_the_first_equals_sign() -> None:
         ("[::1]:9092", [("::1", 9092)]),
         ("PLAINTEXT://a:1", [("a", 1)]),
         ("127.0.0.1:9", [("127.0.0.1", 9)]),
+        (":9092,PLAINTEXT://:0000009093", [("localhost", 9092), ("localhost", 9093)]),
+        ("::1:9092,::ffff:127.0.0.1:1,:::2", [("::1", 9092), ("::ffff:127.0.0.1", 1), ("::", 2)]),
+        ("[fe80::1%eth0]:1,fe80::1%br-lan.2:2", [("fe80::1%eth0", 1), ("fe80::1%br-lan.2", 2)]),
+        ("[localhost]:1", [("localhost", 1)]),
+        ("IN-HOUSE://a:1,1.eu://::1:2", [("a", 1), ("::1", 2)]),
+        ("${UNSET}:1,b:2", [("${UNSET}", 1), ("b", 2)]),  # the second address works
     ],
 )
 def test_bootstrap_servers_are_parsed_into_hosts_and_ports(text: str, expected: list[tuple[str, int]]) -> None:
     assert list(properties.parse_addresses(text)) == expected
 
 
-@pytest.mark.parametrize("text", ["a", "a:", ":1", "a:b", "::1:9092", "a:1:2", "a b:1"])
+@pytest.mark.parametrize(
+    "text",
+    ["a", "a:", ":", "a:b", "a:1:2", "a b:1", "a:1;b:1", "PLAINTEXT:a:1", "::1", "2001:db8::1", "[::1:1", "[]:1"],
+)
 def test_an_invalid_address_is_reported(text: str) -> None:
     with pytest.raises(ConfigurationError, match=r"Invalid url in bootstrap\.servers: "):
         properties.parse_addresses(text)
@@ -94,7 +103,7 @@ def test_empty_bootstrap_servers_is_reported(text: str) -> None:
         properties.parse_addresses(text)
 
 
-@pytest.mark.parametrize("port", [0, 65536])
+@pytest.mark.parametrize("port", [0, 65536, 100000])
 def test_an_invalid_port_is_reported(port: int) -> None:
     with pytest.raises(ConfigurationError, match=rf"Invalid port in bootstrap\.servers: a:{port}"):
         properties.parse_addresses(f"a:{port}")
@@ -199,7 +208,9 @@ def test_the_password_of_an_address_is_hidden(address: str, password: str) -> No
 
 
 @pytest.mark.parametrize("parse", [properties.parse_addresses, registry_configs.parse_urls])
-@pytest.mark.parametrize("address", ["ann:xyz@host:9092", "ann:xy,z@host", "http://ann:xy/z@host", "ann:12/xy@host"])
+@pytest.mark.parametrize(
+    "address", ["ann:xyz@host:9092", "ann:12:34@host:9092", "ann:xy,z@host", "http://ann:xy/z@host", "ann:12/xy@host"]
+)
 def test_an_invalid_address_is_reported_without_credentials(parse: Callable[[str], object], address: str) -> None:
     with pytest.raises(ConfigurationError, match=r"^Invalid url in [a-z.]+: (http://)?(\.\.\.@)?host(:9092)?$"):
         parse(address)

@@ -25,10 +25,23 @@ def test_an_invalid_proxy_url_is_not_repeated(url):
     assert rejected.value.message == "The proxy is not a valid SOCKS5 URL"
 
 
-@pytest.mark.parametrize("rule", ["", "a:1", "a=b", "a:1:b:2", "a:1=b:0", "a:1=b:2=c:3"])
+@pytest.mark.parametrize(
+    "rule", ["", "a:1", "a=b", "a:1:b:2", "a:1=b:0", "a:0=b:1", "a:1=b:65536", "a:1=ann@b:2", "a:1=b:2=c:3"]
+)
 def test_a_rule_needs_two_addresses(rule):
     with pytest.raises(ConfigurationError, match="Invalid value of --connect-to"):
         routes.from_options(None, [rule])
+
+
+@pytest.mark.parametrize(
+    ("rule", "advertised", "destination"),
+    [
+        ("IN-HOUSE://Kafka:9092=:65535", ("kafka", 9092), ("localhost", 65535)),
+        ("::1:9092=[fe80::1%eth0]:1", ("::1", 9092), ("fe80::1%eth0", 1)),
+    ],
+)
+def test_a_rule_takes_the_spellings_of_a_bootstrap_server(rule, advertised, destination):
+    assert routes.from_options(None, [rule]).destination(advertised) == destination
 
 
 def test_rules_add_up_and_are_not_chained():
