@@ -85,6 +85,7 @@ def check_options(given: GivenOptions) -> None:
         envelope=ENVELOPE,
         foreign_option=options.ACTION_AND_OPTION,
         checks_action=True,
+        flag_values={"--cluster": "kafka-cluster"},
     ),
 )
 @click.option(
