@@ -145,6 +145,7 @@ class Configs(EntityConfigs):
         self.configs: Sequence[ConfigEntry] = ()
         self._defaults = dict(defaults or {})
         self._reported_as_plain: set[str] = set()
+        self._resolved: dict[str | None, str | None] = {}
 
     def by_resource(self, values: Values) -> Mapping[ConfigResource, Values]:
         return {self.resource: values}
@@ -164,6 +165,7 @@ class Configs(EntityConfigs):
         """Remember a response to DescribeConfigs, and return what `read` does."""
         self.configs = configs
         self._reported_as_plain |= {config.name for config in configs if not config.sensitive}
+        self._resolved |= plan.resolved_values(configs)
         secret = plan.secret(configs, keys)
         values = plan.former(
             configs, plan.source(self.kind, self.resource.name), [key for key in keys if key not in secret]
@@ -202,7 +204,10 @@ class Configs(EntityConfigs):
         """Return the config change for display and the undo journal, with secret values hidden.
 
         If a plugin's config was previously unset, that fact is recorded, so that undo can delete the config again.
+        Undo cannot restore a provider's class, which is secret. If that changes, placeholders are recorded as resolved.
         """
+        if any(plan.is_of_provider(name) and name not in previous for name in new):
+            previous = {name: self._resolved.get(str(value), value) for name, value in previous.items()}
         shown_previous = {
             name: value
             for name, value in previous.items()

@@ -15,6 +15,7 @@ from kcli.printing import print_message
 def warn_before_change(configs: Configs, names: Collection[str]) -> None:
     """Warn about the names that neither Kafka 4.4 nor the broker knows, and about those that need Kafka 4.4."""
     admin = configs.admin
+    names = [name for name in names if not plan.is_of_provider(name)]
     hints = {name: hint for name in names if (hint := server_files.name_for_brokers(name))}
     reported = if_available(admin, lambda: reported_configs(admin, [*hints], configs.resource.name)) if hints else {}
     for name in names:
@@ -29,7 +30,7 @@ def warn_after_change(configs: Configs, names: Collection[str]) -> None:
     for name in plan.secret(configs.configs, names):
         # Throttle rates are not in this table. They work before Kafka 2.5.1, although those brokers hide them.
         is_plain = name in server_files.broker_configs() and server_files.is_plain_config(name)
-        if is_plain and name not in new_configs.OF_BROKERS:
+        if is_plain and name not in new_configs.OF_BROKERS and not plan.is_of_provider(name):
             _warn(name, "It may need a newer release of Apache Kafka.")
 
 
