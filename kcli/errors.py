@@ -18,6 +18,7 @@ OUT_OF_MEMORY = 3  # only between the monitor and the queries that it starts
 INTERRUPTED = 130
 FEW = 5  # names in a message
 CONTROLLER_ADDRESS = "This is a controller's address. Specify the address of a broker."
+BROKER_ADDRESS = "This is a broker's address. Pass it with --bootstrap-server."
 NO_BROKER = "Start one with 'kcli cluster up', or specify yours with --bootstrap-server HOST:PORT."
 
 

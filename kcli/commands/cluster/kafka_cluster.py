@@ -7,7 +7,7 @@ from kcli.brokers.unlisted import unlisted_broker_notes
 from kcli.client import admin as admin_client
 from kcli.cluster import status_text
 from kcli.command_line import argparse4j, dry_runs, options
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BROKER_ADDRESS, BrokerError, Failure
 from kcli.printing import print_message
 from kcli.report import Report
 
@@ -44,6 +44,8 @@ def list_endpoints(admin: admin_client.Admin, controllers: bool, include_fenced_
     if controllers and include_fenced_brokers:
         raise Failure("The option --include-fenced-brokers is only supported with --bootstrap-server option")
     endpoints = admin.describe_cluster(controllers=controllers, fenced=include_fenced_brokers).brokers
+    if controllers and admin.is_connected_to_brokers():  # before Kafka 3.7, a broker lists the brokers instead
+        raise Failure("The node does not list controllers", BROKER_ADDRESS)
     notes = unlisted_broker_notes(admin, endpoints) if include_fenced_brokers else []
     return Report(
         status_text.endpoints(endpoints, controllers=controllers),

@@ -16,6 +16,10 @@ class OlderWorld(World):
     def list_groups(self, missing=None):
         return tuple(group._replace(state="Unknown") for group in super().list_groups(missing))
 
+    def is_connected_to_brokers(self):
+        """These brokers list themselves if they are asked for the controllers."""
+        return True
+
     def list_transactions(self, *arguments, **filters):
         raise BrokerError(ErrorCode.UNSUPPORTED_VERSION, "The broker does not support ListTransactions")
 

@@ -87,6 +87,9 @@ def test_create_rejects_typos_itself_since_a_broker_may_ignore_them(kcli, script
         # Brokers hide these two, but apply them.
         ("--broker 1", "ssl.key.password", None),
         ("--broker 1", "leader.replication.throttled.rate", None),
+        # Brokers use these without defining them.
+        ("--broker 1", "config.providers", None),
+        ("--broker 1", "config.providers.env.class", None),
     ],
 )
 def test_the_warning_about_a_broker_config_follows_what_the_broker_reports(kcli, entity, config, advice) -> None:
@@ -152,3 +155,10 @@ def test_a_preview_warns_of_recent_producers_although_transactions_cannot_be_lis
         "Could not determine the affected producers: The broker does not support ListTransactions",
         "a producer of the last 10 minutes, if authenticated as shop, can no longer write topic orders.",
     ]
+
+
+def test_brokers_are_not_listed_as_controllers(kcli) -> None:
+    error = "The node does not list controllers\nThis is a broker's address. Pass it with --bootstrap-server.\n"
+    assert kcli("cluster list-endpoints --bootstrap-controller a:1") == ("", error, 1)
+    assert kcli("cluster list-endpoints --bootstrap-server a:1")[1:] == ("", 0)
+    assert kcli("cluster cluster-id --bootstrap-controller a:1") == ("Cluster ID: world\n", "", 0)

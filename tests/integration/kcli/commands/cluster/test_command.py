@@ -508,6 +508,7 @@ class RecordingWorld(World):
     [
         ("cluster-id -b a:1", "Cluster ID: 8oKgTfwXTvOPGWGdX6gbcQ", "controllers=False fenced=False"),
         ("cluster-id -C a:1", "Cluster ID: 8oKgTfwXTvOPGWGdX6gbcQ", "controllers=True fenced=False"),
+        ("list-endpoints -C a:1", "ID         HOST      PORT ", "controllers=True fenced=False"),
         ("list-endpoints --include", "ID         HOST      PORT ", "controllers=False fenced=True"),
     ],
 )
