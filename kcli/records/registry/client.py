@@ -287,7 +287,8 @@ class RegistryClient:
             message = ""
         if status in (401, FORBIDDEN):
             rejected = f"The schema registry at {self.url} denied access: {message or f'HTTP status {status}'}"
-            return RegistryError(status, code, rejected[:MAX_MESSAGE_CHARACTERS], _CREDENTIALS_ADVICE)
+            advice = (self._connection.advice if status != FORBIDDEN else None) or _CREDENTIALS_ADVICE
+            return RegistryError(status, code, rejected[:MAX_MESSAGE_CHARACTERS], advice)
         if status in BUSY:
             return RegistryUnreachable(
                 f"The schema registry at {self.url} is not available{self._through_proxy}: HTTP status {status}"

@@ -52,6 +52,7 @@ class RegistryConnection:
     urls       the instances of one registry, without user names and passwords
     timeout_s  for one request with its complete response
     proxy      HOST:PORT of an HTTP proxy; None: the environment's proxy, if any
+    advice     on the syntax of the JAAS entry, if the credentials come from it and Java reads it differently
     """
 
     def __init__(self, configs: Mapping[str, str]) -> None:
@@ -63,6 +64,7 @@ class RegistryConnection:
         self.urls = tuple(map(registry_configs.without_credentials, typed_urls))
         self.timeout_s = self._timeout_s()
         self.proxy = self._proxy()
+        self.advice: str | None = None
         self._route = Route(configs)
         try:
             self._authorization = self._bearer() or self._basic(typed_urls[0])
@@ -165,8 +167,10 @@ class RegistryConnection:
                 raise ConfigurationError(f"{BEARER_SOURCE}={source} is not supported", advice)
 
     def _inherited_oauth_token(self, configs: Mapping[str, str], options: Mapping[str, str]) -> str:
-        token = token_sources.TOKENS.get(configs, options)
-        sasl.warn_of_ignored_options(configs, self._required(librdkafka.JAAS))
+        entry = self._required(librdkafka.JAAS)
+        with sasl.pointing_to_syntax(entry):
+            token = token_sources.TOKENS.get(configs, options)
+        sasl.warn_of_ignored_options(configs, entry)
         return f"Bearer {token}"
 
     def _own_oauth_token(self) -> str:
@@ -183,7 +187,9 @@ class RegistryConnection:
         return {ours: self._configs[theirs] for theirs, ours in _OAUTH_CONFIGS.items() if theirs in self._configs}
 
     def _jaas_options(self) -> dict[str, str]:
-        return jaas.options(self._required(librdkafka.JAAS))
+        entry = self._required(librdkafka.JAAS)
+        self.advice = sasl.syntax_advice(entry)
+        return jaas.options(entry)
 
     def _required(self, name: str) -> str:
         if not self._configs.get(name):

@@ -132,6 +132,7 @@ def test_a_comment_in_a_file_ends_with_its_line(start: str, template: str) -> No
         ("""password=x/** a note */ 'user_ann@example.com'="a";""", {"password": "x", "user_ann@example.com": "a"}),
         ('username="ann\n password="x";', {"username": "ann", "password": "x"}),
         ('user_€=pä€ oauth.client.id="";/* a note', {"user_€": "pä€", "oauth.client.id": ""}),
+        ("password=ab\u00a0cd;", {"password": "ab\u00a0cd"}),
         (";", {}),
     ],
 )
@@ -152,6 +153,13 @@ def test_an_entry_that_java_accepts_has_the_same_options(written: str, expected:
         ('required username="ann"\u00a0password="x";', "x"),
         ("required username=ann password=1234;", "1234"),
         ('username=ann password="x";', "x"),
+        # Java accepts these, but reads another password or name.
+        ("required username=ann password=abc/**/;", "abc/**/"),
+        ("required username=ann password=Zm9v/YmFy\n;", "Zm9v/YmFy"),
+        ("required username=ann password=x\u00a0;", "x"),
+        ("required username=ann password=\u00a0x;", "x"),
+        ("required username=ann password\u00a0=x;", "x"),
+        ("required username=ann \u200bpassword=x;", "x"),
     ],
 )
 def test_a_malformed_entry_is_used_quietly_and_has_advice_for_a_rejection(
@@ -162,6 +170,11 @@ def test_a_malformed_entry_is_used_quietly_and_has_advice_for_a_rejection(
     exchange = sasl.start_authentication(configs, "localhost")
     assert (next(exchange.talk), exchange.advice) == (f"\0ann\0{password}".encode(), sasl.MALFORMED_ENTRY)
     assert capsys.readouterr().err == ""
+
+
+@pytest.mark.parametrize("entry", ["", 'x.PlainLoginModule required username=ann password="a//b";'])
+def test_a_missing_or_valid_entry_has_no_advice(entry: str) -> None:
+    assert sasl.syntax_advice(entry) is None
 
 
 @pytest.mark.parametrize("password", ["/abc", "a//b", "/*a*/b", "a/"])

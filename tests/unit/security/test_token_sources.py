@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 
 from kcli.client.connection import sasl
 from kcli.errors import ConfigurationError
+from kcli.records.registry.connection import RegistryConnection
 from kcli_security import oauthbearer, token_sources
 from kcli_security.scram import AuthenticationFailed
 from kcli_security.security_error import ProviderUnavailable, SecurityError
@@ -136,6 +137,33 @@ def test_a_token_that_is_still_valid_is_used_while_its_renewal_fails(server, las
 def test_a_wrong_secret_is_reported_with_the_servers_message(server: AuthorizationServer) -> None:
     with pytest.raises(SecurityError, match="rejected the request: invalid_client: wrong secret"):
         TokenCache().get(endpoint_configs(server.url), {"clientId": CLIENT, "clientSecret": "no"})
+
+
+@pytest.mark.parametrize(("secret", "is_blamed"), [('"ab"cd"', True), ("ab/**/", True), ('"abcd"', False)])
+def test_a_rejected_token_request_points_to_an_entry_that_java_reads_differently(server, secret, is_blamed) -> None:
+    entry = f"x.OAuthBearerLoginModule required clientId={CLIENT} clientSecret={secret};"
+    configs = endpoint_configs(server.url) | {"sasl.mechanism": "OAUTHBEARER", "sasl.jaas.config": entry}
+    registry = {"schema.registry.url": server.url, "bearer.auth.credentials.source": "SASL_OAUTHBEARER_INHERIT"}
+    with pytest.raises(SecurityError, match="wrong secret") as for_broker:
+        next(sasl.start_authentication(configs, "broker").talk)
+    with pytest.raises(ConfigurationError, match="wrong secret") as for_registry:
+        RegistryConnection(configs | registry).headers()
+    assert (for_broker.value.advice or "").endswith(sasl.MALFORMED_ENTRY) == is_blamed
+    assert for_registry.value.advice == for_broker.value.advice
+
+
+@pytest.mark.parametrize(
+    ("error", "advice"),
+    [
+        (SecurityError("Rejected"), sasl.MALFORMED_ENTRY),
+        (SecurityError("Rejected", "Check it."), f"Check it. {sasl.MALFORMED_ENTRY}"),
+        (ProviderUnavailable("No response", "Try again."), "Try again."),
+    ],
+)
+def test_advice_on_the_syntax_follows_other_advice_unless_the_endpoint_is_down(error, advice) -> None:
+    with pytest.raises(SecurityError), sasl.pointing_to_syntax("x.OAuthBearerLoginModule required"):
+        raise error
+    assert error.advice == advice
 
 
 def test_a_token_file_is_read_again_when_the_token_has_expired(tmp_path: Path, server: AuthorizationServer) -> None:

@@ -98,6 +98,18 @@ def test_credentials_are_not_forwarded_on_a_redirect():
     assert (requests, redirected) == ([("/schemas/ids/1", basic("a:b"))], [("/x", None)])
 
 
+@pytest.mark.parametrize(
+    ("status", "password", "advice"),
+    [(401, '"a"b"', "JAAS entry"), (401, '"ab"', "basic.auth.user.info"), (403, '"a"b"', "permissions")],
+)
+def test_a_failed_login_points_to_an_inherited_entry_that_java_rejects(status, password, advice):
+    entry = f"M required username=ann password={password};"
+    configs = {"basic.auth.credentials.source": "SASL_INHERIT", "sasl.jaas.config": entry}
+    with serving((status, b"")) as (url, _), pytest.raises(RegistryError) as error:
+        RegistryClient({URL: url, **configs}).schema_by_id(1)
+    assert advice in error.value.advice
+
+
 def test_next_registry_instance_is_tried_if_one_is_down():
     with socket.socket() as silent, serving((404, {"error_code": 40401, "message": "No subject"})) as (url, requests):
         silent.bind(("127.0.0.1", 0))
