@@ -19,6 +19,9 @@ _SHORT_ESCAPES = {'"': b'"', "/": b"/", "\\": rb"\\", "\b": b"b", "\f": b"f", "\
 _FRAGMENT_TOKEN = r'(?s)\\["\\/bfnrt]|\\u[0-9a-fA-F]{4}|.'
 _UNFINISHED_ESCAPE = re.compile(rb"\\(?:u.{0,3})?\Z")
 _ESCAPE_BYTES = 6
+# Text without backslashes, and then a whole string that has some, or else the rest of the data.
+# The groups are atomic because early releases of Python 3.11 match a possessive repeat of a group wrongly.
+_NEXT_ESCAPED_STRING = rb'(?s)((?>(?:[^"\\]++|"[^"\\]*+")*))(?:"((?>(?:[^"\\]++|\\.)*))"|(.*))'
 _REST_OF_STRING = rb'\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])[^"\\]*(?:\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])[^"\\]*)*'
 
 
@@ -94,14 +97,30 @@ def escaped_text(
 
 def unescaped(data: bytes) -> Iterator[bytes]:
     """Yield the data with its escapes replaced, and again for each level of JSON inside its strings."""
-    for _ in range(MAX_DEPTH):
-        if b"\\" not in data:
+    form = data
+    for levels in range(1, MAX_DEPTH + 1):
+        if b"\\" not in form:
             return
-        has_quotes = rb"\"" in data or rb"\u0022" in data
-        data = re.sub(_REST_OF_STRING, _decode_string, data)
-        yield data
-        if not has_quotes:  # the strings contain no JSON, so their backslashes are text
+        previous = form
+        form = _replace_escapes(data, levels)
+        if form == previous:
             return
+        yield form
+
+
+def _replace_escapes(data: bytes, levels: int) -> bytes:
+    """Replace that many levels of escapes. A string without quotes contains no JSON, so it has only one level."""
+    if levels == 1 or not (rb"\"" in data or rb"\u0022" in data):
+        return re.sub(_REST_OF_STRING, _decode_string, data)
+    parts = list[bytes]()
+    for plain, string, rest in re.findall(_NEXT_ESCAPED_STRING, data):
+        if rest:  # this is not JSON, but maybe a log line with doubled backslashes, so any text may be a string
+            return _replace_escapes(_replace_escapes(data, 1), levels - 1)
+        parts.append(plain)
+        if string:
+            content = _replace_escapes(string, 1)
+            parts += b'"', _replace_escapes(content, levels - 1) if b'"' in content else content, b'"'
+    return b"".join(parts)
 
 
 def _decode_string(match: re.Match[bytes]) -> bytes:

@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from kcli.client.pipeline.decoding import FetchedBatch
-from kcli.records.plan.json_escapes import MAX_DEPTH
+from kcli.records.plan.json_escapes import MAX_DEPTH, unescaped
 from kcli.records.plan.record_filter import record_filter
 from kcli_protocol.records.batch import Record, header
 from kcli_protocol.records.build import build
@@ -15,9 +15,6 @@ from tests.support.thorough import seeds
 
 CHARACTERS = "aZn u0üÜЖж€😀\u2028/&<>='+`\n\t\b\x01"
 ESCAPE = re.compile(r'\\(?:u[0-9a-fA-F]{4}|["\\/bfnrt])')
-BACKSLASH_ISSUE = (
-    "docs/known-issues.md#consuming-and-producing: a JSON string that ends in a backslash is unescaped too often"
-)
 
 
 def serializer(*, only_ascii=False, as_unicode="", slash="/", digits=str.lower):
@@ -140,6 +137,27 @@ def test_an_escaped_backslash_before_an_n_is_not_a_newline():
     assert matches([json.dumps("C:\\new"), json.dumps("\\\\nas")], "\n") == []
 
 
-@pytest.mark.xfail(reason=BACKSLASH_ISSUE, raises=AssertionError, strict=True)
 def test_a_string_that_ends_in_a_backslash_is_unescaped_only_once():
     assert matches([json.dumps("C:\\new\\"), json.dumps("\\\\nas\\")], "\n") == []
+
+
+@pytest.mark.parametrize("prefix", ["", "\0\0\0\0\1", "12:00 INFO "])
+def test_a_quote_in_one_string_does_not_unescape_the_others_again(prefix):
+    document = {"path": "C:\\new", "title": 'a "b"'}
+    values = [prefix + json.dumps(value) for value in (document, {"body": json.dumps(document)})]
+    assert (matches(values, "\n"), matches(values, "C:\\new")) == ([], values)
+
+
+def test_each_level_of_escapes_gives_one_form():
+    data = rb'{"a":"\\t","b":"","c":"{\"d\":\"\\u00fc\"}","e":1}'
+    assert [form.decode() for form in unescaped(data)] == [
+        r'{"a":"\t","b":"","c":"{"d":"\u00fc"}","e":1}',
+        r'{"a":"\t","b":"","c":"{"d":"ü"}","e":1}',
+    ]
+
+
+@pytest.mark.parametrize(
+    "value", [r'{"text":"got {\"name\":\"M\\u00fcller\"} today"}', r'{"cut":"{\"name\":\"M\\u00fcller']
+)
+def test_json_is_found_within_a_message_and_in_a_document_that_is_cut_off(value):
+    assert matches([value], "Müller") == [value]
