@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from kcli.errors import ConfigurationError
-from kcli.manifests import kinds, render
+from kcli.manifests import kinds, render, yaml_nodes
 from kcli.manifests.model import CUT_VALUE, Resource, Severity
 from kcli.manifests.notation import acl_sentences
 from tests.support.sample_data.manifest_texts import SCHEMA, read
@@ -139,6 +139,31 @@ def test_manifest_error_messages_never_contain_a_password(user):
 def test_invalid_yaml_file_is_rejected(text, message):
     with pytest.raises(ConfigurationError, match=message):
         read(text)
+
+
+@pytest.mark.parametrize("name", ["CN=a,O=b", "User:CN=Jörg Ö,OU=x y,O=b", "CN=a,2.5.4.5=17"])
+def test_a_distinguished_name_in_braces_needs_quotes(name):
+    last_part = name.rpartition(",")[2]
+    with pytest.raises(ConfigurationError, match=f"line 2: inside braces, a comma ends the name before {last_part};"):
+        read(f"acls: {{ann: [read a],\n  {name}: [read a]}}")
+
+
+@pytest.mark.parametrize(
+    ("text", "keys"),
+    [
+        ('{"CN=a,O=b": x}', ["CN=a,O=b"]),
+        ("CN=a,O=b: x", ["CN=a,O=b"]),
+        ("{CN=old, CN=new: x}", ["CN=old", "CN=new"]),
+        ('{"CN=old",CN=new: x}', ["CN=old", "CN=new"]),
+        ("{CN=old: ,CN=new: x}", ["CN=old", "CN=new"]),
+        ("{ann,CN=new: x}", ["ann", "CN=new"]),
+        ("{CN=old,ann: x}", ["CN=old", "ann"]),
+        ("{team=pay,env=prod}", ["team=pay", "env=prod"]),
+    ],
+)
+def test_other_commas_separate_keys(text, keys):
+    (document,) = yaml_nodes.parse(text, "1.yaml")
+    assert [*document.value] == keys
 
 
 def test_later_files_override_earlier_ones():
