@@ -169,6 +169,18 @@ def test_stop_quietly_keeps_a_replica_that_an_unverified_plan_has_added(story, a
     assert ("a-0" in ann("stop --yes")[1], story.replicas("a")) == (False, [(0, 1)])
 
 
+def test_stop_does_not_suggest_the_rollback_of_a_finished_plan_with_the_same_target(story, ann, bob):
+    story.topic("a", (0,))
+    ann("execute PLAN", a=[(1,)])
+    story.play(10)
+    ann("verify PLAN", a=[(1,)])
+    bob("execute PLAN", a=[(0, 2)])
+    story.play(10)
+    bob("execute PLAN --throttle 1MB", a=[(1,)])
+    _, errors = ann("stop --yes")
+    assert ("more replicas" in errors, "rollback" in errors, story.replicas("a")) == (False, False, [(0, 2)])
+
+
 # -- elections
 
 

@@ -90,10 +90,21 @@ def test_base64_in_json_becomes_bytes_and_back_quietly(registry_url):
         ({"old": b"\1\2"}, {"new": "AQI=", "added": 1}, {"new": b"\1\2", "added": 1}, []),
         ({"ratio": 1.0, "n": 1}, {"n": 2, "ratio": 1}, {"n": 2, "ratio": 1.0}, []),
         ({"at": AT}, {"at": None}, {"at": None}, []),
+        ({"user": {"id": 1}}, {"user": "ann"}, {"user": "ann"}, []),
+        ({"user": {1: b"\1\2", 2: 0}}, {"user": {"1": "AQI=", "2": 5}}, {"user": {1: b"\1\2", 2: 5}}, []),
         ({"photo": b"\1\2"}, {"photo": "AQM="}, {"photo": "AQM="}, [message_pack_edits.EDITED_BINARY]),
         ({1: "a", "1": "b", "n": 1}, {"1": "b", "n": 2}, {"1": "b", "n": 2}, [message_pack_edits.MERGED_KEYS]),
     ],
-    ids=["removed item", "renamed key", "whole float", "null", "edited binary", "equal keys"],
+    ids=[
+        "removed item",
+        "renamed key",
+        "whole float",
+        "null",
+        "replaced map",
+        "nested map",
+        "edited binary",
+        "equal keys",
+    ],
 )
 def test_an_edit_of_message_pack_keeps_the_types_or_warns(original, edit, result, remarks):
     lines = lines_of(msgpack.packb(original), name="msgpack")

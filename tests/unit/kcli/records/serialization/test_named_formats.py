@@ -63,6 +63,9 @@ def by_file(path, schema):
 
 
 OPENED = record("Opened", account="string")
+CLOSED = record("Closed", account="string")
+ACCOUNT = {"account": "a"}
+EPOCH = "1970-01-01T00:00:00.000Z"
 STATES = [record(state=enum("NEW", "PAID")), record(state=enum("NEW", "CANCELLED", "PAID"))]
 
 
@@ -152,6 +155,25 @@ def test_an_avro_field_with_another_alias_is_renamed_only_in_its_place(old, new,
 def test_an_avro_symbol_is_the_one_that_was_written(old, new, shown):
     decoder = by_subject(subject_with(record(state=enum(*old.split())), record(state=enum(*new.split()))))
     assert decoder.value(framing.prefix(1) + b"\2").value == {"state": shown}
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "datum", "shown"),
+    [
+        ({"type": "map", "values": "long"}, {"type": "map", "values": time_type("millis")}, {"k": 0}, {"k": EPOCH}),
+        (["null", OPENED], ["null", CLOSED, record("Frozen", account="string")], ACCOUNT, ACCOUNT),
+        (
+            [OPENED, CLOSED],
+            ["null", record("Changed", account="string") | {"aliases": ["Opened", "Closed"]}],
+            ("Closed", ACCOUNT),
+            {"Closed": ACCOUNT},
+        ),
+    ],
+    ids=["values of a map", "removed branch", "merged branches"],
+)
+def test_a_nested_avro_type_is_shown_like_the_named_one_only_if_it_corresponds(old, new, datum, shown):
+    decoder = by_subject(subject_with(record(field=old), record(field=new)))
+    assert decoder.value(framing.prefix(1) + avro(record(field=old), {"field": datum})).value == {"field": shown}
 
 
 def test_a_renamed_avro_record_with_the_same_field_names_is_a_version():
@@ -299,6 +321,28 @@ def test_a_named_protobuf_message_reads_renumbered_fields_and_unknown_ids():
     decoder = by_subject(subject_with(*versions, schema_type=PROTOBUF), message_type="A")
     values = [decoder.value(framing.prefix(schema_id, [0]) + b"\x08\7").value for schema_id in (1, 2, 99)]
     assert values == [{"x": 7, "y": 0}, {"x": 0, "y": 7}, {"x": 0, "y": 7}]
+
+
+def test_a_named_protobuf_message_is_not_replaced_by_another_message_with_the_same_field_names():
+    messages = "message A { int32 x = 1; int32 y = 2; } message B { int32 x = 2; int32 y = 1; }"
+    decoder = by_subject(subject_with(messages, f"{messages} message C {{}}", schema_type=PROTOBUF), message_type="A")
+    assert decoder.value(framing.prefix(1, [1]) + b"\x08\7").value == {"x": 7, "y": 0}
+
+
+def test_a_protobuf_record_from_another_registry_need_not_fit_the_version_that_has_its_id_here():
+    versions = ("message A { int32 n = 1; A body = 2; }", "message A { int32 n = 1; bytes body = 2; }")
+    decoder = by_subject(subject_with(*versions, schema_type=PROTOBUF))
+    assert decoder.value(framing.prefix(1, [0]) + b"\x08\7\x12\1\xff").value == {"n": 7, "body": "/w=="}
+
+
+def test_the_id_of_the_named_version_still_counts_after_many_values_without_an_id():
+    schema = record(a="long", b="long", c="long", d="long", xs=array("long"))
+    decoder = by_subject(subject_with(*[schema] * 12))
+    for number in range(MAX_VAIN_LOOKUPS):
+        decoder.value(avro(schema, {"a": 0, "b": 1, "c": 0, "d": number, "xs": [1]}))
+    value = {"a": 5, "b": 4, "c": 3, "d": 2, "xs": [9]}
+    # These bytes are also a whole value without an ID.
+    assert decoder.value(framing.prefix(12) + avro(schema, value)).value == value
 
 
 def test_a_schema_id_is_not_read_as_fields(tmp_path):

@@ -23,7 +23,11 @@ FALSE_KEYS = {
 }
 # They are as long as a timestamp, as a UUID, and as neither.
 AVRO_KEYS = {text: framing.prefix(1) + bytes([2 * len(text)]) + text.encode() for text in ("ab", "a" * 10, "a")}
-pytestmark = [pytest.mark.parametrize("kind", FALSE_KEYS), pytest.mark.parametrize("text", AVRO_KEYS)]
+
+
+@pytest.fixture(params=AVRO_KEYS)
+def text(request):
+    return request.param
 
 
 @pytest.fixture
@@ -33,9 +37,9 @@ def schemas():
     return schemas
 
 
-@pytest.fixture
-def records(kind, text):
-    return [Record(0, 0, key, None, ()) for key in (*FALSE_KEYS[kind], AVRO_KEYS[text])]
+@pytest.fixture(params=FALSE_KEYS)
+def records(request, text):
+    return [Record(0, 0, key, None, ()) for key in (*FALSE_KEYS[request.param], AVRO_KEYS[text])]
 
 
 def test_a_consumer_decodes_the_later_keys(schemas, records, text):
@@ -43,6 +47,13 @@ def test_a_consumer_decodes_the_later_keys(schemas, records, text):
     *_, decoded = (decoder.key(record.key, (), "t") for record in records)
     assert (decoded.value, schemas.requests) == (text, MAX_UNKNOWN_SCHEMAS + 1)
     assert decoder.problems()[0] == "100 keys were not decoded: lookups were suspended after 100 unknown schema IDs."
+
+
+def test_longs_that_look_like_small_ids_do_not_hide_later_keys_of_another_size(schemas):
+    decoder = RecordDecoder(lambda: schemas)
+    for number in range(2, COUNT):
+        decoder.key((number << 24).to_bytes(8), (), "t")
+    assert (decoder.key(AVRO_KEYS["a"], (), "t").value, schemas.requests) == ("a", MAX_UNKNOWN_SCHEMAS + 1)
 
 
 def test_a_copy_finds_the_schema_of_the_later_keys(schemas, records):
