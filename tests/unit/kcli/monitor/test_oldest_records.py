@@ -115,6 +115,7 @@ def test_a_deleted_group_leaves_no_stall(monitor):
     monitor.behind(0, UNEVEN)
     monitor.world.groups.clear()
     assert (monitor.behind(10), monitor.world.fetches) == ({}, [])
+    assert monitor.behind(20, UNEVEN) == {"g": 60}
 
 
 def test_an_abandoned_group_is_read_only_in_its_most_lagging_partition(monitor):

@@ -1,7 +1,8 @@
 import pytest
 
+from kcli.client.model import Partition, Topic
 from kcli.commands.sql.cluster_tables import TABLES
-from tests.support.fake_admin.world import Script
+from tests.support.fake_admin.world import Script, World
 
 MOVING = "topic t 1:132:12\nmove t 0 +3 -2"
 
@@ -21,3 +22,9 @@ def test_the_replication_factor_excludes_replicas_that_are_being_added(tmp_path,
     (row,) = TABLES["topics"].read(script.world, failed)
     assert dict(zip(TABLES["topics"].column_names, row, strict=True))["replication_factor"] == factor
     assert ("list_partition_reassignments" in script.world.requests, failed) == (lists_moves, {})
+
+
+def test_the_replication_factor_is_null_if_the_cluster_reports_no_replicas():
+    world = World()
+    world.topics["t"] = Topic("t", "id", (Partition(0, 1, (), ()),))
+    assert [*TABLES["topics"].read(world, {})] == [("t", "id", 1, None, False)]
