@@ -216,4 +216,6 @@ def _report(
         text = render.latency_summary(stats.latencies, run.total_ns) if records else ""
     data = json_results.latency_result(stats, request._asdict() | limits.run_data, connection.configs)
     checks = limits.check(TOOL, period)
-    return with_checks(Report(text, data, tuple(failures), exit_code=reporting.signal_exit_code(run.stopped)), checks)
+    advice = "\n".join(reporting.stall_notices_without_throughput(stats, limits))
+    report = Report(text, data, tuple(failures), exit_code=reporting.signal_exit_code(run.stopped), advice=advice)
+    return with_checks(report, checks)

@@ -95,6 +95,16 @@ def test_a_mixed_run_that_falls_behind_its_schedule_meets_its_limit_with_fast_re
     assert (outcome.exit_code, warnings(outcome)) == (0, [])
 
 
+def test_round_trips_meet_their_limit_with_a_warning_if_one_of_them_stalls():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.at(0.5, cluster.cut, 1, CLIENT)
+        cluster.at(4.5, cluster.mend)
+        outcome = cluster.kcli("e2e-latency --topic orders --num-records 150 --max-p99 1s")
+    (warning,) = warnings(outcome)
+    assert outcome.exit_code == 0
+    assert re.fullmatch(r"Warning: --max-p99 does not show a stall of [45]\.\d s, .* add --min-rate\.", warning)
+
+
 # --- a fault at a drawn moment
 
 RUN_S = 6

@@ -148,10 +148,13 @@ def _report(
     rows = list[dict[str, Any]]()
     failures = list[str]()
     complaints = list[str]()
+    notices = list[str]()
     for combination, result in zip(combinations, results, strict=False):  # a stopped sweep has fewer results
         stats = result.run.total
         checks = request.limits.check("perf sweep", json_results.period(stats))
         complaints += [f"{combination}: {check.complaint}" for check in checks if not check.met]
+        stalls = reporting.stall_notices_without_throughput(stats, request.limits)
+        notices += [f"{combination}: {notice}" for notice in stalls]
         failures += [f"{combination}: {failure}" for failure in room.failures(result.sent, len(combinations))]
         rows.append(
             {
@@ -168,5 +171,6 @@ def _report(
         (*failures, *reporting.failures(stopped)),
         failed=any(result.failed for result in results),
         exit_code=reporting.signal_exit_code(stopped),
+        advice="\n".join(notices),
     )
     return with_complaints(report, complaints)
