@@ -198,7 +198,10 @@ def test_a_directory_whose_files_specify_different_clusters_is_rejected(place):
     write_directory(place, dev="cluster: one\ntopics: {a: {}}", prod="topics: {b: {}}\ncluster: two")
     _, error, code = place.manifest("apply", "kafka", "--yes")
     assert code == 1
-    assert error.startswith("kafka/prod.yaml, line 2: cluster: kafka/dev.yaml, line 1 specifies another cluster.")
+    assert error.splitlines()[0] == (
+        "kafka/prod.yaml, line 2: cluster: kafka/dev.yaml, line 1 specifies another cluster. "
+        "Specify a file or directory that describes only one cluster."
+    )
 
 
 def test_a_later_argument_overrides_the_cluster_and_a_directory_may_repeat_it(place, monkeypatch):
