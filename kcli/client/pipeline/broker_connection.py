@@ -275,7 +275,7 @@ class BrokerConnection:
         tail = header_format.request_tail
         self.to_flush[self] = None
         outgoing = self._outgoing
-        tracer = request_trace.tracer
+        tracer = None if request_trace.is_optional else request_trace.tracer
         timeout_ms = deadline_ms - self._now_ms()
         if self.muted_until_ms:
             deadline_ms += max(0.0, self.muted_until_ms - self._now_ms())

@@ -46,7 +46,7 @@ is_optional = False
 
 @contextmanager
 def optional_requests() -> Iterator[None]:
-    """Hide this block's admin requests from the tracer: the command works without permission for them."""
+    """Hide this block's requests from the tracer: the command works without permission for them."""
     global is_optional
     previous = is_optional
     is_optional = True
