@@ -107,7 +107,7 @@ def test_an_edit_of_message_pack_changes_one_field():
     assert warnings == []
 
 
-TEXTS_DIFFER = "value and value_decoded differ. With this format, only an edit of value takes effect."
+TEXTS_DIFFER = "The records get the text of value. If you edited value_decoded instead, that is ignored."
 
 
 @pytest.mark.parametrize(
