@@ -237,6 +237,10 @@ def not_elected(reasons: Mapping[TopicPartition, str]) -> list[str]:
     return [f"The leaders of {partitions} were not changed: {reason}" for reason, partitions in _by_reason(reasons)]
 
 
+def cannot_lead(partitions: Iterable[TopicPartition]) -> list[str]:
+    return not_elected(dict.fromkeys(partitions, "The preferred replica is offline or not in sync."))
+
+
 def rejected_election(rejection: BrokerError) -> str:
     return f"The leader was not changed: {rejection.message}"
 

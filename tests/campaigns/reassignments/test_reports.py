@@ -14,6 +14,7 @@ from tests.support.fake_admin.world import run
 
 TO_SECOND_DISK = TargetReplicas("a", 0, (0,), ("/second",))
 SLOWLY = "--throttle 1MB --replica-alter-log-dirs-throttle 1000000"
+UNSEEN_COPIES = "Controllers do not report whether a replica that is catching up, or moving to another disk, uses them."
 APPLY = "--yes --interval 10000 --broker-timeout 5s"
 
 
@@ -225,6 +226,34 @@ def test_a_rejected_election_fails_no_drain_and_no_service_without_elections(sto
     assert "The leaders of a-0 were not changed" in ann(f"{line} {APPLY}", a=[(1, 0)])[1]
 
 
+def test_apply_names_the_leaders_that_it_cannot_elect_and_its_advice_elects_them(story, ann):
+    story.topic("a", (0, 1, 2), (0, 1, 2), (1, 0, 2))
+    story.cluster.kill_broker(1)
+    _, errors = ann(f"apply PLAN {APPLY}", a=[(1, 0, 2), (2, 0, 1), (1, 2, 0)])
+    *_, notice, advice = errors.splitlines()
+    assert notice == "The leaders of a-0 were not changed: The preferred replica is offline or not in sync."
+    story.cluster.start_broker(1)
+    _, errors = ann(f"{advice.partition('once they are in sync: kcli reassign ')[2]} {APPLY}")
+    assert ([partition.leader for partition in story.cluster.topics["a"]], "preferred replica" in errors) == (
+        [1, 2, 0],
+        False,
+    )
+
+
+def test_apply_without_elections_does_not_miss_a_leader(story, ann):
+    story.topic("a", (0, 1))
+    story.cluster.kill_broker(1)
+    assert "were not changed" not in ann(f"apply PLAN {APPLY} --no-elections", a=[(1, 0)])[1]
+
+
+def test_a_rollback_reports_a_leader_that_it_cannot_elect_only_as_a_failure(story, ann):
+    story.topic("a", (1, 0))
+    ann(f"apply PLAN {APPLY}", a=[(0, 1)])
+    story.cluster.kill_broker(1)
+    _, errors = ann(f"rollback {APPLY}", exit_code=1)
+    assert ("Broker 1 does not lead" in errors, "preferred replica" in errors) == (True, False)
+
+
 @pytest.mark.parametrize("is_deleted", [False, True])
 def test_a_rejected_election_does_not_count_if_it_is_no_longer_needed(story, ann, reject_elections, is_deleted):
     def elect_or_delete():
@@ -338,8 +367,15 @@ def test_a_demotion_can_be_ended_again_after_its_end_was_rolled_back(story, ann,
         (
             "cancel PLAN --bootstrap-controller c:9093",
             [
-                "Would clear any throttles on brokers 0,1,2,3 and topic a. "
-                "kcli cannot see whether other copies use them."
+                f"Would clear any throttles on brokers 2,3 and topic a. {UNSEEN_COPIES}",
+                "Would keep the throttles on brokers 0,1 while other copies use them.",
+            ],
+        ),
+        (
+            "--cancel --reassignment-json-file PLAN --bootstrap-controller c:9093",
+            [
+                f"Would clear any throttles on brokers 0,1,2,3 and topic a. {UNSEEN_COPIES}",
+                "Warning: other copies would lose the throttle on brokers 0,1. To keep it, add --preserve-throttles.",
             ],
         ),
         ("cancel PLAN --preserve-throttles", []),
@@ -351,6 +387,33 @@ def test_the_dry_run_of_a_cancellation_says_what_happens_to_shared_throttles(sto
     story.topic("b", (0,))
     ann("execute PLAN --throttle 1MB", a=[(1,)], b=[(1,)])
     assert ann(f"{line} --dry-run", a=[(1,)])[1].splitlines() == notes
+
+
+@pytest.mark.parametrize(
+    ("line", "other_throttle", "throttled"),
+    [
+        ("cancel PLAN", "--throttle 1MB", {"0", "2", "b"}),
+        ("cancel PLAN", "", set()),
+        ("--cancel --reassignment-json-file PLAN", "--throttle 1MB", {"b"}),
+    ],
+)
+def test_cancel_at_a_controller_keeps_the_throttles_that_another_move_uses(
+    story, ann, bob, line, other_throttle, throttled
+):
+    story.topic("a", (0,))
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    bob(f"execute PLAN --additional {other_throttle}", b=[(2,)])
+    _, errors = ann(f"{line} --bootstrap-controller c:9093", a=[(1,)])
+    assert (story.configs().keys(), [*story.cluster.moving]) == (throttled, [("b", 0)])
+    assert ("The throttle on brokers 0,2 remains for other copies." in errors) == ("0" in throttled)
+
+
+def test_cancel_at_a_controller_keeps_the_throttle_of_another_partition_of_its_topic(story, ann):
+    story.topic("a", (0,), (2,))
+    ann("execute PLAN --throttle 1MB", a=[(1,), (3,)])
+    ann("cancel PLAN --bootstrap-controller c:9093", a=[(1,)])
+    assert story.configs().keys() == {"2", "3", "a"}
 
 
 def test_a_dry_run_says_that_it_could_not_read_the_throttles(story, ann):

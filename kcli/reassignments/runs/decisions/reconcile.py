@@ -62,7 +62,8 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
         view.copy(target) for target in targets if target.topic_partition in failed and _is_own_move(target, view)
     ]
     throttle, config_changes = _throttle((*moving, *left_running), starts, view)
-    elections = () if state.is_stopping else _elections(stages[Stage.DONE], view)
+    due = [] if state.is_stopping else _due_elections(stages[Stage.DONE], view)
+    elections = tuple(partition for partition, can_lead in due if can_lead)
 
     actions = Actions(
         cancel=cancellations.partitions,
@@ -96,6 +97,7 @@ def decide(goal: Goal, state: RunState, cluster: Observation, now_ms: int) -> De
         waits=dict(waits.reportable),
         overflows=cancellations.overflows,
         is_finished=not (is_busy or has_more),
+        unelectable=tuple(partition for partition, can_lead in due if not can_lead),
     )
 
 
@@ -187,21 +189,20 @@ def _throttle_use(copies: Iterable[Copy], cluster: Observation) -> ThrottleUse:
     return ThrottleUse(routes, frozenset(relocating))
 
 
-def _elections(done: Iterable[TargetReplicas], view: RoundView) -> tuple[TopicPartition, ...]:
-    """Return the reassigned partitions that need a preferred leader election.
+def _due_elections(done: Iterable[TargetReplicas], view: RoundView) -> list[tuple[TopicPartition, bool]]:
+    """Return the reassigned partitions that need a preferred leader election, and whether that replica can lead.
 
-    The preferred replica must be in sync, and either the reassignment changed it or a demoted broker is the leader.
+    An election is due if the reassignment changed the preferred replica, or if a demoted broker is the leader.
     """
     goal = view.goal
-    partitions = set()
+    due = {}
     for target in done if goal.elect else ():
         described = view.cluster.partitions[target.topic_partition]
         preferred = target.replicas[0]
         is_due = goal.former.get(target.topic_partition, ())[:1] != (preferred,) or described.leader in goal.demoted
-        can_lead = preferred in described.isr and preferred in view.cluster.controller.alive
-        if is_due and can_lead and preferred not in goal.demoted and described.leader != preferred:
-            partitions.add(target.topic_partition)
-    return tuple(sorted(partitions - view.state.elections_tried))
+        if is_due and preferred not in goal.demoted and described.leader != preferred:
+            due[target.topic_partition] = preferred in described.isr and preferred in view.cluster.controller.alive
+    return [(partition, due[partition]) for partition in sorted(due.keys() - view.state.elections_tried)]
 
 
 def _reordered(targets: tuple[TargetReplicas, ...], first: Sequence[TargetReplicas]) -> tuple[TargetReplicas, ...]:

@@ -171,6 +171,7 @@ class Decision(NamedTuple):
     skipped       the partitions that are left out, and why
     waits         the waits that have lasted long enough to be reported
     overflows     the moves whose disk is filling up, unless they are being cancelled already
+    unelectable   the finished partitions that need an election, but whose preferred replica cannot lead
     """
 
     state: RunState
@@ -183,6 +184,7 @@ class Decision(NamedTuple):
     waits: Mapping[Wait, list[TopicPartition]] = {}
     overflows: Mapping[TopicPartition, FullDisk] = {}
     is_finished: bool = False
+    unelectable: tuple[TopicPartition, ...] = ()
 
     def postponing(self, partitions: Set[TopicPartition], previous: RunState) -> "Decision":
         """Return the decision without starting or cancelling these moves, so that the next round decides them again."""
