@@ -19,12 +19,19 @@ OffsetChange = Change[GroupPartition, CommittedOffset | None]
 
 
 def plan_commit(
-    admin: Admin, resets: Resets, known: Mapping[str, Offsets], topic_ids: TopicIds | None, *, is_relative: bool
+    admin: Admin,
+    resets: Resets,
+    known: Mapping[str, Offsets],
+    topic_ids: TopicIds | None,
+    *,
+    is_relative: bool,
+    keeps_epochs: bool = True,
 ) -> OffsetChange:
     """Return the change that commits the new offsets in `resets`, which is keyed by group.
 
-    known        the current committed offsets; an offset that is committed again keeps its metadata
-    is_relative  whether the new offsets were computed from the committed ones
+    known         the current committed offsets; an offset that is committed again keeps its metadata
+    is_relative   whether the new offsets were computed from the committed ones
+    keeps_epochs  whether such an offset also keeps its leader epoch
     """
     previous: dict[GroupPartition, CommittedOffset | None] = {}
     new: dict[GroupPartition, CommittedOffset | None] = {}
@@ -33,9 +40,8 @@ def plan_commit(
             partition = TopicPartition(reset.topic, reset.partition)
             same = known.get(group, {}).get(partition)
             previous[group, partition] = reset.current
-            new[group, partition] = (
-                same if same and same.offset == reset.new_offset else CommittedOffset(reset.new_offset)
-            )
+            offset = same if same and same.offset == reset.new_offset else CommittedOffset(reset.new_offset)
+            new[group, partition] = offset if keeps_epochs else offset.without_epoch()
     return Change(CommittedOffsets(admin), previous, new, "reset-offsets", topic_ids, is_derived=is_relative)
 
 

@@ -97,8 +97,11 @@ class GroupReset(ABC):
         return commit_resets(self.offset_change(resets), resets, prompt) if any(resets.values()) else (resets, ())
 
     def offset_change(self, resets: Resets) -> OffsetChange:
+        """As with Kafka's tool, no new offset has a leader epoch. So a reset to the same offset repairs a wrong one."""
         is_relative = self.request.scenario.is_relative
-        return plan_commit(self.admin, resets, self.committed, self.pinned.ids, is_relative=is_relative)
+        return plan_commit(
+            self.admin, resets, self.committed, self.pinned.ids, is_relative=is_relative, keeps_epochs=False
+        )
 
     @abstractmethod
     def table(self, resets: Resets) -> str:

@@ -67,6 +67,9 @@ class CommittedOffset(NamedTuple):
     leader_epoch: int = -1
     metadata: str = ""
 
+    def without_epoch(self) -> "CommittedOffset":
+        return CommittedOffset(self.offset, metadata=self.metadata)
+
 
 class ShareStart(NamedTuple):
     """The share-partition start offset: the first record that a share group has not finished.

@@ -208,7 +208,10 @@ def consumed(bootstrap: str, partitions: Sequence[Key], isolation_level: str) ->
 def assert_same(
     topics: RandomTopics, clone: str, starts: Mapping[Key, int], end_offsets: Mapping[Key, int], isolation_level: str
 ) -> int:
-    """Assert that the clone behaves like the source between these offsets. Returns the clone's record count."""
+    """Assert that the clone behaves like the source between these offsets. Returns the clone's record count.
+
+    The group has the source's offsets, but one beyond the clone's end has no leader epoch.
+    """
     partitions = topics.topic_partitions
     for level in ("read_committed", "read_uncommitted"):
         source_level = "read_committed" if "read_committed" in (level, isolation_level) else level
@@ -219,7 +222,11 @@ def assert_same(
         assert consumed(clone, partitions, level) == expected, level
     with admin_of(topics.bootstrap) as source, admin_of(clone) as local:
         assert (ends(local, partitions, EARLIEST), ends(local, partitions)) == (starts, end_offsets)
-        assert local.list_group_offsets([topics.group]) == source.list_group_offsets([topics.group])
+        group_offsets = {
+            partition: committed._replace(leader_epoch=-1) if committed.offset > end_offsets[partition] else committed
+            for partition, committed in source.list_group_offsets([topics.group])[topics.group].items()
+        }
+        assert local.list_group_offsets([topics.group]) == {topics.group: group_offsets}
         for partition in partitions:
             originals = [
                 stored

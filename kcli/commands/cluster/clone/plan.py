@@ -9,6 +9,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 
 from kcli.client.model import ZERO_ID, ConfigEntry, Topic, TopicPartition
+from kcli.client.model.groups import CommittedOffset
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
 READ_COMMITTED = "read_committed"
@@ -222,3 +223,8 @@ def with_partitions(clone: Clone, changes: Mapping[TopicPartition, ClonedPartiti
         partitions = (changes.get(TopicPartition(name, index), topic.partition(index)) for index in range(counts[name]))
         topics[name] = topic._replace(partitions=tuple(partitions))
     return clone._replace(topics=topics)
+
+
+def cloned_offset(committed: CommittedOffset, log_end: int) -> CommittedOffset:
+    """Drop the leader epoch of an offset beyond the clone's end: consumers would conclude that records were lost."""
+    return committed.without_epoch() if committed.offset > log_end else committed

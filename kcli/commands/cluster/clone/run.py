@@ -167,7 +167,7 @@ class _Run:
             for part in ranges
         }
         for group, offsets in groups.items():
-            self._local.commit_offsets(group, offsets)
+            self._local.commit_offsets(group, {tp: plan.cloned_offset(offsets[tp], logs[tp].end) for tp in offsets})
         ends = {tp: clone.topics[tp.topic].partition(tp.partition)._replace(end=log.end) for tp, log in logs.items()}
         state.save(self._cluster, plan.with_partitions(clone, ends))
         self._warn(logs, groups)

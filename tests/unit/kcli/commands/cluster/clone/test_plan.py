@@ -3,6 +3,7 @@
 import pytest
 
 from kcli.client.model import ZERO_ID, ConfigEntry, Partition, Topic, TopicPartition
+from kcli.client.model.groups import CommittedOffset
 from kcli.commands.cluster.clone import plan
 from kcli.commands.cluster.clone.plan import ClonedPartition, ClonedTopic, Conflict
 from kcli.records.ranges.offset_range import OffsetRange
@@ -75,3 +76,8 @@ def test_size_limited_pull_copies_the_tail_of_new_partitions_and_resumes_the_oth
         OffsetRange("old", 0, 500, 519),
         OffsetRange("old", 1, 9, 9),
     ]
+
+
+@pytest.mark.parametrize(("log_end", "epoch"), [(9, -1), (10, 3), (11, 3)])
+def test_only_an_offset_beyond_the_end_of_the_clone_loses_its_leader_epoch(log_end: int, epoch: int) -> None:
+    assert plan.cloned_offset(CommittedOffset(10, 3, "note"), log_end) == CommittedOffset(10, epoch, "note")
