@@ -6,7 +6,8 @@ It also lowers a replication factor and cancels a move just after a broker has c
 whose original replica lags (`unfenced_broker`).
 On the KRaft releases, it then plays the maintenance guides (`maintenance_guides`), and on the newest one the table of
 states (`cluster_states`), whose drains need cordons.
-Last, it uses a TLS listener of the oldest release, and wrong rules of --connect-to on the others (`bad_links`).
+It uses a TLS listener of the oldest release, and wrong rules of --connect-to on the others (`bad_links`).
+Last, kcli, Java and librdkafka continue from one another's commits (`shared_groups`).
 """
 
 import argparse
@@ -30,6 +31,7 @@ from kcli.text.units import format_size
 from tests.campaigns import maintenance_guides
 from tests.campaigns.bad_links.releases import check_links
 from tests.campaigns.cluster_states import apache_kafka
+from tests.campaigns.shared_groups import check_commits
 from tests.campaigns.unfenced_broker import check_lagging_original, check_unfenced_broker
 from tests.support.apache_kafka.kafka_releases import RELEASES, ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import RunningKcli
@@ -251,6 +253,7 @@ CHECKS = {
     "guides": check_guides,
     "states": check_states,
     "links": check_links,
+    "commits": check_commits,
 }
 
 

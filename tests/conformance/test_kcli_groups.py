@@ -27,7 +27,7 @@ PROPERTIES = {
     "offsets.topic.replication.factor": "1",
     "group.consumer.assignment.interval.ms": "0",
     "group.consumer.min.session.timeout.ms": "1000",
-    "group.consumer.session.timeout.ms": "6000",  # kcli's second heartbeat can take 3 s: see the known issues
+    "group.consumer.session.timeout.ms": "3000",
     "group.consumer.min.heartbeat.interval.ms": "100",
     "group.consumer.heartbeat.interval.ms": "200",
 }

@@ -2,7 +2,7 @@
 
 import asyncio
 import selectors
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from typing import Any
 
@@ -124,13 +124,17 @@ class Selector:
 
 
 class SimNetwork(Network):
-    """kcli's Network on a simulated network. `host` is the simulated host of this client."""
+    """kcli's Network on a simulated network. `host` is the simulated host of this client.
+
+    To imitate older brokers, set `newest_versions` for some APIs before the start.
+    """
 
     def __init__(self, turns: Turns, host: Host, connection: Connection, rng: Random, **more: Any) -> None:
         loop = asyncio.get_running_loop()
         super().__init__(connection, clock=loop.time, rng=rng, **more)
         self._turns, self._host, self._changed = turns, host, asyncio.Event()
         self.before_poll: Callable[[], None] = lambda: None
+        self.newest_versions: Mapping[int, int] = {}
         self._dialer.begin_attempt = self._connect
         self._selector.close()
         self._selector = self._simulated = Selector(turns, self._changed)  # type: ignore[assignment]
@@ -168,6 +172,8 @@ class SimNetwork(Network):
         versions = read_versions(bytes(socket.received[4:]), 3, str(address))
         socket.received.clear()
         assert versions
+        older = {api: (versions.versions[api][0], newest) for api, newest in self.newest_versions.items()}
+        versions = versions._replace(versions={**versions.versions, **older})
         link = BrokerConnection(socket, address, "sim", versions, self.now_ms)  # type: ignore[arg-type]
         self._simulated.sockets[link] = socket
         return link

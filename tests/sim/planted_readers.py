@@ -19,6 +19,14 @@ READER_BUGS = (
         "a group that begins at the latest record skips what came before its second reader",
     ),
     (
+        "a-committed-epoch-is-not-checked",
+        "reader",
+        "kcli/client/consumer/fetcher.py",
+        "self._partitions[partition].committed_epoch = origin.epoch",
+        "pass",
+        "after a log has lost its last records, a group silently skips those that replace them",
+    ),
+    (
         "no-heartbeats-while-somebody-reads",
         "reader",
         "kcli/commands/console_consumer/group_printer.py",

@@ -11,6 +11,7 @@ from kcli_protocol.messages import alter_partition_reassignments as reassignment
 from kcli_protocol.messages import produce
 from kcli_protocol.messages.create_partitions import CreatePartitionsRequest, CreatePartitionsTopic
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
+from kcli_protocol.messages.delete_topics import DeleteTopicsRequest, DeleteTopicState
 from kcli_protocol.messages.list_partition_reassignments import ListPartitionReassignmentsRequest
 from kcli_protocol.records.batch import Record, header
 from kcli_protocol.records.build import build
@@ -30,6 +31,7 @@ class Topics:
         self._trace = trace
         self.partition_of: dict[bytes, TopicPartition] = {}  # of every line that was ever sent
         self.logs: dict[TopicPartition, list[bytes]] = {}  # the acknowledged lines that still exist
+        self.epoch_of: dict[bytes, int] = {}  # the leader epoch of every acknowledged line
         self.truncations: list[tuple[TopicPartition, range]] = []  # with the offsets that were lost
         self.crashes = 0
 
@@ -38,6 +40,12 @@ class Topics:
         request = CreateTopicsRequest([CreatableTopic(name, partitions, 1)], 5000)
         assert (await self._call(ApiKey.CREATE_TOPICS, request)).topics[0].error_code == ErrorCode.NONE
         self.logs |= {TopicPartition(name, index): [] for index in range(partitions)}
+
+    async def recreate(self, name: str) -> None:
+        """Delete a topic, and create it again with as many partitions."""
+        request = DeleteTopicsRequest([DeleteTopicState(name)], timeout_ms=5000)
+        assert (await self._call(ApiKey.DELETE_TOPICS, request)).responses[0].error_code == ErrorCode.NONE
+        await self.create(name, sum(partition.topic == name for partition in self.logs))
 
     async def add_topic(self) -> None:
         name = f"t{len(self.logs)}"
@@ -96,27 +104,36 @@ class Topics:
 
     async def truncate(self) -> None:
         """Let a broker lose the last batches of a log in a crash. Other records then get their offsets."""
-        partition, node, path = self._any_segment()
+        partition, _, _ = self._any_segment()
+        lost = await self.lose_batches(partition, lambda starts: self._rng.choice(starts[-3:]))
+        await self.append(partition, self._rng.randint(1, 2 * len(lost)))
+
+    async def lose_batches(self, partition: TopicPartition, choose_first: Callable[[list[int]], int] = max) -> range:
+        """Crash the partition's broker, cut its log at the chosen file position of a batch, and return the offsets."""
+        node, path = self._segment(partition)
         self._kill(node)
         disk = self._nodes.nodes[node].disk
         data = disk.read(path)
         starts = [0]
         while (end := starts[-1] + header(data, starts[-1]).size) < len(data):
             starts.append(end)
-        size = self._rng.choice(starts[-3:])
+        size = choose_first(starts)
         disk.replace(path, data[:size])
         lost = range(header(data, size).base_offset, len(self.logs[partition]))
         self._trace(f"{partition} loses the offsets in {lost}")
         self.truncations.append((partition, lost))
         del self.logs[partition][lost.start :]
         await self._start(node)
-        await self.append(partition, self._rng.randint(1, 2 * len(lost)))
+        return lost
 
     def _any_segment(self) -> tuple[TopicPartition, int, str]:
         """Return a partition that has records, its broker, and the path of its only segment."""
         partition = self._rng.choice([partition for partition, log in self.logs.items() if log])
+        return partition, *self._segment(partition)
+
+    def _segment(self, partition: TopicPartition) -> tuple[int, str]:
         (node,) = self._nodes[0].broker.image.topics[partition.topic].partitions[partition.partition].replicas
-        return partition, node, f"{DATA}/{partition}/{0:020}.log"
+        return node, f"{DATA}/{partition}/{0:020}.log"
 
     def _kill(self, node: int) -> None:
         self._trace(f"broker {node} is killed")
@@ -145,7 +162,8 @@ class Topics:
         topic = produce.TopicProduceData(partition.topic, partition_data=batches)
         brokers = self._nodes.brokers
         for turn in range(1_000):
-            client = self._nodes.client(brokers[turn % len(brokers)])
+            node = brokers[turn % len(brokers)]
+            client = self._nodes.client(node)
             client.use(ApiKey.PRODUCE, 9)  # this version identifies topics by name
             response = await client.call(ApiKey.PRODUCE, produce.ProduceRequest(None, -1, 5000, [topic]))
             client.disconnect()
@@ -153,6 +171,8 @@ class Topics:
             if not result.error_code:
                 assert result.base_offset == len(self.logs[partition])
                 self.logs[partition] += lines
+                partitions = self._nodes[node].broker.image.topics[partition.topic].partitions
+                self.epoch_of |= dict.fromkeys(lines, partitions[partition.partition].leader_epoch)
                 return
             await asyncio.sleep(0.01)
         raise AssertionError(f"nobody leads {partition}")

@@ -11,6 +11,7 @@ The last members must catch up while they run, because one more rebalance would 
 has been printed exactly once; reader_judge.py names the exceptions.
 
 With every fourth seed, partitions also move between brokers, and decoding a batch can outlast the session timeout.
+With every fifth seed, the coordinator accepts no commits by topic id, and so gets no leader epochs.
 The fetcher's index of partitions is checked before each poll.
 """
 
@@ -27,7 +28,7 @@ from random import Random
 
 from kcli.client.connection import Connection
 from kcli.client.consumer.group.group_configs import PACKAGE, GroupConfig
-from kcli.client.consumer.group.group_requests import read_committed_offsets
+from kcli.client.consumer.group.group_requests import read_committed_epochs, read_committed_offsets
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
@@ -65,6 +66,7 @@ SELECTIONS = (
 )
 NO_LIMIT = 1 << 60
 CATCH_UP_S = 30
+COMMITS_BY_NAME = {ApiKey.OFFSET_COMMIT: 9}  # the newest version before Kafka 4.2
 PROPERTIES = {
     "offsets.topic.num.partitions": "1",
     "offsets.topic.replication.factor": "1",
@@ -104,6 +106,7 @@ class Report:
     signals: int = 0
     crashes: int = 0
     left: int = 0  # how often a member left the group because its output was blocked
+    warnings: int = 0  # that a log has lost records before a committed offset
 
 
 class Pipe:
@@ -194,7 +197,8 @@ class World:
         # With slow fencing, a killed broker is usually back before its partitions have lost their leader.
         self.nodes = SimNodes(rng, **shape, properties=PROPERTIES | (SLOW_FENCING if self._is_busy else {}))
         self.topics = topics = Topics(self.nodes, self._trace)
-        self._judge = Judge(topics)
+        self._commits_by_id = seed % 5 != 4
+        self._judge = Judge(topics, has_epochs=self._commits_by_id)
         self._manner = rng.choice(MANNERS)
         self._static = rng.random() < 0.4
         self._grows = rng.random() < 0.6
@@ -222,6 +226,8 @@ class World:
         lost = self._judge.unprinted([ALL_TOPICS])
         assert not lost, f"never printed: {self._judge.describe(lost)}"
         self._judge.check_repeats()
+        self._judge.check_warnings()
+        self.report.warnings = len(self._judge.warnings)
         self.report.records = len(self.topics.partition_of)
         self.report.crashes = self.topics.crashes
         return self.report
@@ -256,14 +262,14 @@ class World:
             await client.commit_offset("g", Place(*partition), offset)
             self._trace(f"offset {offset} of {partition} is pending, and is {'committed' if commits else 'aborted'}")
             if commits and offset != BEYOND_THE_END:
-                self._judge.on_transaction(log)
+                self._judge.on_transaction(partition, offset)
             is_pending.set()
             await asyncio.sleep(self.rng.uniform(0, 6))
             await client.end(commits)
             client.hosts.close()
 
-    async def _committed_offsets(self) -> dict[TopicPartition, int]:
-        """Ask each broker in turn until the coordinator responds."""
+    async def _committed_offsets(self) -> tuple[dict[TopicPartition, int], dict[TopicPartition, int]]:
+        """Return the offsets and their leader epochs. Asks each broker in turn until the coordinator responds."""
         for node in 100 * self.nodes.brokers:
             client = self.nodes.client(node)
             client.use(ApiKey.OFFSET_FETCH, 7)
@@ -272,7 +278,7 @@ class World:
                 client.disconnect()
                 error, offsets = read_committed_offsets(response)
                 if not error:
-                    return offsets
+                    return offsets, read_committed_epochs(response)
             await asyncio.sleep(0.2)
         raise AssertionError("the group has no coordinator")
 
@@ -337,9 +343,9 @@ class World:
         is_shared = any("is left to other members" in notice for notice in life.notices)
         if life.until_end and exit_code == 0 and pipe.line_count < life.max_messages and not is_shared:
             assert not backlog, f"--until latest succeeded without {self._judge.describe(backlog)}"
-        offsets = await self._committed_offsets()
+        offsets, epochs = await self._committed_offsets()
         self._collect_output()
-        self._judge.check_commits(offsets)
+        self._judge.check_commits(offsets, epochs)
         return pipe.line_count
 
     async def _run_consumer(self, name: str, life: Life, pipe: Pipe) -> int:
@@ -357,6 +363,7 @@ class World:
         connection = Connection((("node0", PORT),), configs)
         notice = partial(self._on_notice, name, life)
         network = SimNetwork(turns, self.nodes.network.host(name), connection, self.rng, notice=notice)
+        network.newest_versions = {} if self._commits_by_id else COMMITS_BY_NAME
         assignment = frozenset[TopicPartition]()
 
         def check() -> None:
@@ -390,6 +397,7 @@ class World:
         if "The last offsets were not committed" in text:  # the same, for a member that is leaving
             self._judge.has_lost_members |= any("Lost the connection" in notice for notice in life.notices)
         self._trace(f"{name}: {text}")
+        self._judge.on_notice(text)
 
 
 async def application(nodes: SimNodes) -> TxnClient:

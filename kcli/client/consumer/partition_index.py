@@ -34,8 +34,10 @@ class PartitionState:
 
     __slots__ = (
         "awaited_since_ms",
+        "committed_epoch",
         "end_before_lookup",
         "epoch_starts",
+        "failed_check_epoch",
         "fetched_epoch",
         "has_had_records",
         "is_at_end",
@@ -48,6 +50,7 @@ class PartitionState:
         "preferred_replica",
         "preferred_until_ms",
         "reported_error",
+        "start_epoch",
         "topic",
         "topic_partition",
         "turn",
@@ -75,22 +78,34 @@ class PartitionState:
         self.leader_epoch = NO_EPOCH
         # For each epoch, the first offset that was fetched in it
         self.epoch_starts: dict[int, int] = {}
+        self.start_epoch = NO_EPOCH  # the leader epoch of the record before the first fetched one
+        # Like `leader_epoch`, but only according to a group's commit. It is dropped when a Fetch succeeds
+        self.committed_epoch = NO_EPOCH
+        self.failed_check_epoch = NO_EPOCH  # the epoch of a leader that has failed to check `committed_epoch`
         # For BY_DURATION: where to start if no record is new enough. It is looked up first, so that no record is missed
         self.end_before_lookup: int | None = None
 
     def is_valid_for(self, topic: Topic, leader_epoch: int) -> bool:
         """Return whether fetching can continue without checking the fetch offset for log truncation.
 
-        That is the case if the topic id is unchanged and the leader epoch has not increased.
+        That is the case if the topic id is unchanged, the leader epoch has not increased, and no commit awaits a check.
         """
         if topic is not self.topic:
             if self.topic and self.topic.id != topic.id and ZERO_UUID not in (self.topic.id, topic.id):
                 return False
             self.topic = topic
-        return self.leader_epoch == NO_EPOCH or leader_epoch <= self.leader_epoch
+        if self.leader_epoch == NO_EPOCH:
+            return not self.awaits_commit_check(leader_epoch)
+        return leader_epoch <= self.leader_epoch
+
+    def awaits_commit_check(self, leader_epoch: int) -> bool:
+        """Return whether this leader is newer than the committed epoch, and has yet to be asked where that ends."""
+        return NO_EPOCH < self.committed_epoch < leader_epoch and leader_epoch != self.failed_check_epoch
 
     @property
     def fetch_position(self) -> LogPosition:
+        if self.committed_epoch != NO_EPOCH:
+            return LogPosition(self.next_fetch, self.committed_epoch)
         is_exact = self.fetched_epoch != NO_EPOCH
         return LogPosition(self.next_fetch, self.fetched_epoch if is_exact else self.leader_epoch, is_exact)
 

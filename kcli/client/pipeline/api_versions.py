@@ -23,7 +23,7 @@ VERSIONS = {
     ApiKey.API_VERSIONS: (0, 3),
     ApiKey.INIT_PRODUCER_ID: (0, 5),
     ApiKey.OFFSET_FOR_LEADER_EPOCH: (3, 4),
-    ApiKey.OFFSET_COMMIT: (3, 9),  # version 10 identifies topics by id
+    ApiKey.OFFSET_COMMIT: (3, 10),
     ApiKey.OFFSET_FETCH: (3, 7),  # version 8 takes several groups
     ApiKey.FIND_COORDINATOR: (1, 3),  # version 4 takes several keys
     ApiKey.JOIN_GROUP: (2, 9),
@@ -64,6 +64,7 @@ THROTTLED_FROM = {
     ApiKey.OFFSET_FOR_LEADER_EPOCH: 2,
 }
 TOPIC_IDS = 13  # from this version of Produce and Fetch on, topics are identified by id (KIP-516)
+COMMIT_TOPIC_IDS = 10  # the same for OffsetCommit (KIP-848)
 
 # A start offset that is never sent to a broker: the first record within auto.offset.reset=by_duration (KIP-1106).
 BY_DURATION = -1_000

@@ -53,6 +53,8 @@ class Backlog:
     def _is_unread(self, partition: TopicPartition) -> bool:
         if partition not in self._member.assignment:
             return False
+        if self._fetcher.awaits_commit_check(partition):  # even a group at the end may have missed records
+            return True
         end = self._end(partition)
         position = self._member.position(partition)
         # An offset beyond the end is valid if another member has read newer records. Only a Fetch can tell.

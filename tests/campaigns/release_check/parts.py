@@ -138,7 +138,13 @@ PARTS = {
         campaign(
             "kafka_releases {shard}",
             7,
-            ("tests/campaigns/cluster_states/", "tests/campaigns/unfenced_broker.py", *GUIDES, *LINKS),
+            (
+                "tests/campaigns/cluster_states/",
+                "tests/campaigns/unfenced_broker.py",
+                "tests/campaigns/shared_groups.py",
+                *GUIDES,
+                *LINKS,
+            ),
             requirement=need_kafka,
         ),
     ),

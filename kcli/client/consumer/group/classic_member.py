@@ -38,6 +38,7 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.group_requests import UNSTABLE, JoinResult, MemberEpoch
 from kcli.client.consumer.group.member_metadata import STICKY, encode_assignment, read_assignment, read_subscription
+from kcli.client.consumer.read_log import OffsetOrigin
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import RESETS, partitions_by_topic
 from kcli.errors import BrokerError, Failure
@@ -47,7 +48,8 @@ COORDINATOR_MOVED = frozenset({ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NO
 RETRIABLE = frozenset(
     {ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, UNSTABLE}
 )
-COMMIT_SUCCEEDED = frozenset({ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION})  # a deleted topic has no offsets
+# A deleted topic has no offsets.
+COMMIT_SUCCEEDED = frozenset({ErrorCode.NONE, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.UNKNOWN_TOPIC_ID})
 EXPELLED = frozenset({ErrorCode.ILLEGAL_GENERATION, ErrorCode.UNKNOWN_MEMBER_ID})
 NEVER = float("inf")
 BUSY_MS = 20.0  # how often to check whether the application has finished what it is reading
@@ -84,6 +86,8 @@ class ClassicMember:
         self.epoch = MemberEpoch()
         self.assigned: frozenset[TopicPartition] = frozenset()
         self._read: dict[TopicPartition, int] = {}
+        self._origins: dict[TopicPartition, OffsetOrigin] = {}  # of the offsets that have been read
+        self._sent_origins: Mapping[TopicPartition, OffsetOrigin] = {}  # of those in the last commit
         self._being_read: frozenset[TopicPartition] = frozenset()
         self._delayed_since_ms: float | None = None  # when the coordinator first returned a retriable error
         self._delay_explained = False
@@ -149,6 +153,17 @@ class ClassicMember:
         self._read |= {partition: offset for partition, offset in offsets.items() if partition in self.assigned}
         self._being_read = being_read
 
+    def mark_origins(self, origins: Mapping[TopicPartition, OffsetOrigin]) -> None:
+        """Record which logs the offsets of `mark_read` belong to.
+
+        After a truncation, or in a recreated topic, a member can reach its committed offset again behind other records.
+        So an offset with a new origin is committed even if it is the same.
+        """
+        for partition, origin in origins.items():
+            if self._origins.get(partition, origin) != origin:
+                self._committed.pop(partition, None)
+        self._origins.update(origins)
+
     def on_time(self, now_ms: float) -> list[Effect]:
         """Handle a timer event: return the heartbeat and coordinator requests that are due at `now_ms`."""
         if self.phase is Phase.LEFT:
@@ -195,13 +210,19 @@ class ClassicMember:
         if now_ms >= self._commit_deadline_ms:
             return None
         if self.uncommitted and (self._must_commit_all or any(partition in revoked for partition in self.uncommitted)):
-            self._request_pending = True
             self._must_commit_all = False
-            return [CommitOffsets(self.epoch, self.uncommitted)]
+            return self._commit()
         if self._being_read & revoked:
             self._next_step_ms = now_ms + BUSY_MS
             return []
         return None
+
+    def _commit(self) -> list[Effect]:
+        """Return the commit of the uncommitted offsets, if there are any."""
+        offsets = self.uncommitted
+        self._request_pending = bool(offsets)
+        self._sent_origins = {tp: self._origins[tp] for tp in offsets if tp in self._origins}
+        return [CommitOffsets(self.epoch, offsets, self._sent_origins)] if offsets else []
 
     # --- responses
 
@@ -291,7 +312,13 @@ class ClassicMember:
         self._next_heartbeat_ms = now_ms + self._configs.heartbeat_ms
         return self.on_time(now_ms)
 
-    def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:
+    def on_committed_offsets(
+        self,
+        now_ms: float,
+        error: int,
+        offsets: Mapping[TopicPartition, int],
+        epochs: Mapping[TopicPartition, int] = {},
+    ) -> list[Effect]:
         self._request_pending = False
         if error:
             return self._on_error(now_ms, error)
@@ -299,7 +326,7 @@ class ClassicMember:
             return self.on_time(now_ms)
         self.phase = Phase.STABLE
         self._next_step_ms = now_ms + self._configs.commit_ms
-        return [self._start_reading(self.assigned, offsets)]
+        return [self._start_reading(self.assigned, offsets, epochs)]
 
     def on_heartbeat(self, now_ms: float, error: int) -> list[Effect]:
         self._heartbeat_pending = False
@@ -360,7 +387,8 @@ class ClassicMember:
         """Remember the committed offsets; returns the first relevant error, or 0."""
         self._request_pending = False
         committed = {partition for partition, error in errors.items() if error in COMMIT_SUCCEEDED}
-        self._committed |= {partition: offset for partition, offset in offsets.items() if partition in committed}
+        current = {tp for tp in committed if self._sent_origins.get(tp) == self._origins.get(tp)}
+        self._committed |= {partition: offset for partition, offset in offsets.items() if partition in current}
         return next((error for partition, error in sorted(errors.items()) if partition not in committed), 0)
 
     def _drop(self, partitions: frozenset[TopicPartition]) -> None:
@@ -384,8 +412,7 @@ class ClassicMember:
             return self._rejoin(now_ms) if self.phase is Phase.COMMITTING else self._leave_group()
         if self.phase is Phase.STABLE:
             self._next_step_ms = now_ms + self._configs.commit_ms
-            self._request_pending = bool(self.uncommitted)
-            return [CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else []
+            return self._commit()
         self._request_pending = True
         if self.phase is Phase.SYNCING:
             if self._must_describe and self._watched_partitions():
@@ -405,7 +432,12 @@ class ClassicMember:
     def _heartbeat(self) -> Effect:
         return Heartbeat(self.epoch)
 
-    def _start_reading(self, assigned: frozenset[TopicPartition], offsets: Mapping[TopicPartition, int]) -> Effect:
+    def _start_reading(
+        self,
+        assigned: frozenset[TopicPartition],
+        offsets: Mapping[TopicPartition, int],
+        epochs: Mapping[TopicPartition, int],
+    ) -> Effect:
         """Start each assigned partition at its committed offset, or according to auto.offset.reset if it has none."""
         self.awaits_transaction = False
         committed = {
@@ -425,7 +457,9 @@ class ClassicMember:
             advice = "To start at their earliest records:"
             return Fail(Failure(message, advice, command=command), assigned)
         self._committed |= committed
-        return StartReading({partition: committed.get(partition, start or 0) for partition in sorted(assigned)})
+        kept = self.assigned - assigned
+        self._origins = {partition: origin for partition, origin in self._origins.items() if partition in kept}
+        return StartReading({tp: committed.get(tp, start or 0) for tp in sorted(assigned)}, epochs)
 
     def _leave_group(self) -> list[Effect]:
         if self._configs.instance is not None:  # a member that returns with this id keeps its partitions

@@ -10,7 +10,6 @@ from collections.abc import Mapping, Sequence
 
 from kcli.client.consumer.group.classic_member import COORDINATOR_MOVED, EXPELLED, RETRIABLE, ClassicMember, Phase
 from kcli.client.consumer.group.effects import (
-    CommitOffsets,
     ConsumerHeartbeat,
     Effect,
     Fail,
@@ -79,6 +78,7 @@ class ConsumerProtocolMember(ClassicMember):
         self._epoch_is_stale = False
         has_joined = self.epoch.generation == JOIN
         self.epoch, self._heartbeat_interval_ms = MemberEpoch(self.epoch.member_id, epoch), interval_ms
+        self._next_heartbeat_ms = min(self._next_heartbeat_ms, now_ms + interval_ms)
         if target is None:
             self._next_heartbeat_ms = min(self._next_heartbeat_ms, now_ms + self._configs.backoff_ms)
         elif (has_joined or target != self._target) and self.phase is Phase.STABLE:
@@ -87,7 +87,13 @@ class ConsumerProtocolMember(ClassicMember):
             self._commit_deadline_ms = now_ms + self._configs.session_ms
         return self.on_time(now_ms)
 
-    def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:
+    def on_committed_offsets(
+        self,
+        now_ms: float,
+        error: int,
+        offsets: Mapping[TopicPartition, int],
+        epochs: Mapping[TopicPartition, int] = {},
+    ) -> list[Effect]:
         self._request_pending = False
         if error:
             return self._on_error(now_ms, error)
@@ -98,7 +104,7 @@ class ConsumerProtocolMember(ClassicMember):
         self.assigned |= added
         self._is_target_new = self.assigned != self._target
         self._next_heartbeat_ms = now_ms
-        return [self._start_reading(added, offsets), *self.on_time(now_ms)]
+        return [self._start_reading(added, offsets, epochs), *self.on_time(now_ms)]
 
     def on_commit(
         self, now_ms: float, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]
@@ -140,8 +146,7 @@ class ConsumerProtocolMember(ClassicMember):
         announcement = [StartReading({})] if self._is_target_new else []
         self._is_target_new = False
         self._next_step_ms = now_ms + self._configs.commit_ms
-        self._request_pending = bool(self.uncommitted)
-        return [*announcement, *([CommitOffsets(self.epoch, self.uncommitted)] if self.uncommitted else [])]
+        return [*announcement, *self._commit()]
 
     def _heartbeat(self) -> Effect:
         return ConsumerHeartbeat(self.epoch, self._topics, self.assigned)

@@ -59,7 +59,13 @@ class CooperativeMember(ClassicMember):
             self.phase = Phase.RESTORING
         return self.on_time(now_ms)
 
-    def on_committed_offsets(self, now_ms: float, error: int, offsets: Mapping[TopicPartition, int]) -> list[Effect]:
+    def on_committed_offsets(
+        self,
+        now_ms: float,
+        error: int,
+        offsets: Mapping[TopicPartition, int],
+        epochs: Mapping[TopicPartition, int] = {},
+    ) -> list[Effect]:
         self._request_pending = False
         if error:
             return self._on_error(now_ms, error)
@@ -68,7 +74,7 @@ class CooperativeMember(ClassicMember):
         added = self._new_assignment - self.assigned
         self.assigned |= added
         self.phase, self._next_step_ms = Phase.STABLE, now_ms + self._configs.commit_ms
-        return [self._start_reading(added, offsets)]
+        return [self._start_reading(added, offsets, epochs)]
 
     def _next_step(self, now_ms: float) -> list[Effect]:
         if self.phase is Phase.RESTORING and self.coordinator is not None:

@@ -25,11 +25,12 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_subscription
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.api_versions import partitions_by_topic
+from kcli.client.pipeline.api_versions import COMMIT_TOPIC_IDS, partitions_by_topic
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.network import Network
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.consumer_protocol import PROTOCOL_TYPE
+from kcli_protocol.ids import ZERO_UUID
 from kcli_protocol.messages.consumer_group_heartbeat import (
     ConsumerGroupHeartbeatRequest,
     ConsumerGroupHeartbeatResponse,
@@ -38,6 +39,8 @@ from kcli_protocol.messages.consumer_group_heartbeat import (
 from kcli_protocol.messages.describe_groups import DescribeGroupsRequest
 from kcli_protocol.messages.find_coordinator import FindCoordinatorRequest
 from kcli_protocol.messages.heartbeat import HeartbeatRequest
+from kcli_protocol.messages.offset_commit import OffsetCommitResponse
+from kcli_protocol.messages.offset_fetch import OffsetFetchResponse
 from kcli_protocol.messages.sync_group import SyncGroupRequest, SyncGroupRequestAssignment, SyncGroupResponse
 
 CONNECT_TIMEOUT_MS = 1_000  # how long to wait for a connection before the coordinator is looked up again
@@ -62,6 +65,11 @@ class _DelayedRequest(NamedTuple):
     request: Request
     turn: int
     since_ms: float
+
+
+def _can_commit_by_id(commit: CommitOffsets, connection: BrokerConnection) -> bool:
+    has_ids = all(tp in commit.origins and commit.origins[tp].topic_id != ZERO_UUID for tp in commit.offsets)
+    return has_ids and connection.version(ApiKey.OFFSET_COMMIT) >= COMMIT_TOPIC_IDS
 
 
 class CoordinatorRequests:
@@ -114,6 +122,11 @@ class CoordinatorRequests:
             return
         if isinstance(request, JoinGroup) and self._rebalance_since_ms is None:
             self._rebalance_since_ms = now_ms
+        newest_version = None
+        if isinstance(request, CommitOffsets) and not _can_commit_by_id(request, connection):
+            # Such a commit can reach a recreated topic, where the old topic's epoch would stall Java's consumer.
+            request = request._replace(origins={})
+            newest_version = COMMIT_TOPIC_IDS - 1
         request_epoch = member.request_epoch
         handle = self._response_handler(request)
 
@@ -128,7 +141,8 @@ class CoordinatorRequests:
             timeout_ms = max(timeout_ms, self._config.poll_ms + JOIN_MORE_MS)
         elif isinstance(request, Heartbeat | ConsumerHeartbeat):
             timeout_ms = min(timeout_ms, self._config.session_ms)
-        connection.request(APIS[type(request)], self._message(request), now_ms + timeout_ms, on_response)
+        message = self._message(request)
+        connection.request(APIS[type(request)], message, now_ms + timeout_ms, on_response, newest=newest_version)
 
     def _connection(self, request: Request) -> BrokerConnection | None:
         node = self._member.coordinator
@@ -162,8 +176,8 @@ class CoordinatorRequests:
                 return group_requests.offset_fetch_request(configs, partitions)
             case Heartbeat(epoch):
                 return HeartbeatRequest(configs.group, epoch.generation, epoch.member_id, configs.instance)
-            case CommitOffsets(epoch, offsets):
-                return group_requests.offset_commit_request(configs, epoch, offsets)
+            case CommitOffsets(epoch, offsets, origins):
+                return group_requests.offset_commit_request(configs, epoch, offsets, origins)
             case LeaveGroup(epoch):
                 return group_requests.leave_request(configs, epoch)
             case ConsumerHeartbeat():
@@ -204,15 +218,11 @@ class CoordinatorRequests:
             case SyncGroup():
                 return lambda response, now_ms: self._on_sync(now_ms, response)
             case FetchOffsets():
-                return lambda response, now_ms: member.on_committed_offsets(
-                    now_ms, *group_requests.read_committed_offsets(response)
-                )
+                return lambda response, now_ms: self._on_offsets(now_ms, response)
             case Heartbeat():
                 return lambda response, now_ms: member.on_heartbeat(now_ms, response.error_code)
-            case CommitOffsets(_, offsets):
-                return lambda response, now_ms: self._on_committed(
-                    now_ms, group_requests.commit_errors(response), offsets
-                )
+            case CommitOffsets():
+                return lambda response, now_ms: self._on_committed(now_ms, request, response)
             case ConsumerHeartbeat(epoch) if epoch.generation >= 0:
                 return lambda response, now_ms: self._on_consumer_heartbeat(now_ms, response)
             case ConsumerHeartbeat() | LeaveGroup():
@@ -227,11 +237,15 @@ class CoordinatorRequests:
             self._rebalance_since_ms = None
         return self._member.on_synced(now_ms, response.error_code, response.assignment)
 
-    def _on_committed(
-        self, now_ms: float, errors: Mapping[TopicPartition, int], offsets: Mapping[TopicPartition, int]
-    ) -> list[Effect]:
-        self._on_commit(offsets, next((error for error in errors.values() if error), 0))
-        return self._member.on_commit(now_ms, errors, offsets)
+    def _on_offsets(self, now_ms: float, response: OffsetFetchResponse) -> list[Effect]:
+        error, offsets = group_requests.read_committed_offsets(response)
+        return self._member.on_committed_offsets(now_ms, error, offsets, group_requests.read_committed_epochs(response))
+
+    def _on_committed(self, now_ms: float, commit: CommitOffsets, response: OffsetCommitResponse) -> list[Effect]:
+        names = {origin.topic_id: partition.topic for partition, origin in commit.origins.items()}
+        errors = group_requests.commit_errors(response, names)
+        self._on_commit(commit.offsets, next((error for error in errors.values() if error), 0))
+        return self._member.on_commit(now_ms, errors, commit.offsets)
 
     def _on_consumer_heartbeat(self, now_ms: float, response: ConsumerGroupHeartbeatResponse) -> list[Effect]:
         """Pass a ConsumerGroupHeartbeat response to the member, converting its topic ids to names."""

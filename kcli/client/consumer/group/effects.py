@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from kcli.client.consumer.group.group_requests import MemberEpoch
+from kcli.client.consumer.read_log import OffsetOrigin
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
 
@@ -48,6 +49,7 @@ class Heartbeat(NamedTuple):
 class CommitOffsets(NamedTuple):
     member: MemberEpoch
     offsets: Mapping[TopicPartition, int]
+    origins: Mapping[TopicPartition, OffsetOrigin] = {}
 
 
 class LeaveGroup(NamedTuple):
@@ -63,9 +65,13 @@ class ConsumerHeartbeat(NamedTuple):
 
 
 class StartReading(NamedTuple):
-    """Start fetching partitions from these offsets. A negative offset is EARLIEST or LATEST."""
+    """Start fetching partitions from these offsets. A negative offset is EARLIEST or LATEST.
+
+    `epochs` has the leader epochs that were committed with the offsets.
+    """
 
     starts: Mapping[TopicPartition, int]
+    epochs: Mapping[TopicPartition, int] = {}
 
 
 class StopReading(NamedTuple):

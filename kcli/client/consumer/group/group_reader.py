@@ -30,6 +30,7 @@ from kcli.client.consumer.group.effects import (
 from kcli.client.consumer.group.group_configs import CLASSIC, GroupConfig
 from kcli.client.consumer.group.member_metadata import COOPERATIVE
 from kcli.client.consumer.group.read_positions import ReadPositions
+from kcli.client.consumer.read_log import OffsetOrigin
 from kcli.client.consumer.topic_subscription import NEVER, REFRESH_MS, TopicSelection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.network import Item, Network, TooManyConnections
@@ -86,7 +87,10 @@ class GroupReader:
         self._suggest = suggest
         self._member: ClassicMember | None = None  # None: there is no metadata yet
         self._requests: CoordinatorRequests
-        self._positions = ReadPositions()
+        self._positions = ReadPositions(fetcher.read_log)
+        self._moving: set[TopicPartition] = set()  # whose positions can change without the fetcher
+        self._reported_losses: dict[TopicPartition, tuple[int, int]] = {}  # the committed and the first lost offset
+        fetcher.on_suspected_loss = self._report_loss
         self._assigned: frozenset[TopicPartition] = frozenset()  # the partitions of the member
         self._stopped: set[TopicPartition] = set()  # assigned partitions that will be revoked
         self._losing_since: float | None = None
@@ -332,9 +336,16 @@ class GroupReader:
         if self._losing_since is not None and now_ms < self._losing_since + LOCATE_MS:
             busy |= {partition for partition, position in positions.items() if position < 0}
         member.mark_read({partition: offset for partition, offset in positions.items() if offset >= 0}, frozenset(busy))
+        member.mark_origins(self._take_origins())
         self._run_effects(event(now_ms))
         if member is self._member:
             self._stop_losing_partitions(now_ms)
+
+    def _take_origins(self) -> dict[TopicPartition, OffsetOrigin]:
+        """Return the origins of the known positions that may have changed since the last call."""
+        moved = self._moving.union(self._fetcher.take_moved()) & self._assigned
+        self._moving = set(filter(self._positions.is_pending, moved))
+        return {tp: self._positions.origin(tp, position) for tp in moved if (position := self.position(tp)) >= 0}
 
     def position(self, partition: TopicPartition) -> int:
         """The offset up to which an assigned partition has been processed; negative while it is not known."""
@@ -357,26 +368,23 @@ class GroupReader:
             self._positions.stop_partition(partition, position)
         self._fetcher.drop(located)
         self._stopped |= located.keys()
+        self._moving |= located.keys()
         if located:
             self._listener.stop(located.keys())
         if len(located) < len(positions):
             self._fetcher.look_up_positions()
         resumed = self._stopped - losing - {*self._listener.busy}
-        starts = {partition: self.position(partition) for partition in resumed}
+        for partition in resumed:
+            position = self.position(partition)
+            self._fetcher.continue_at_commit(partition, position, self._positions.origin(partition, position))
         self._positions.forget(resumed)
-        self._fetcher.assign(starts)
         self._stopped -= resumed
 
     def _run_effects(self, effects: Sequence[Effect]) -> None:
         for effect in effects:
             match effect:
-                case StartReading(starts):
-                    self.rejection = None
-                    self._fetcher.assign(starts)
-                    self._assigned = self._assigned.union(starts)
-                    self.seen.update(starts)
-                    self.resumed = self.resumed or any(offset > 0 for offset in starts.values())
-                    self._listener.assigned(starts.keys())
+                case StartReading(starts, epochs):
+                    self._start_reading(starts, epochs)
                 case StopReading(partitions):
                     self._revoke(partitions)
                 case FetchMetadata(topics):
@@ -405,6 +413,33 @@ class GroupReader:
                     self._requests.send(effect)
         if self._member and self._member.has_left and self._assigned:
             self._revoke(self._assigned)
+
+    def _start_reading(self, starts: Mapping[TopicPartition, int], epochs: Mapping[TopicPartition, int]) -> None:
+        assert self._member, "it has assigned them"
+        self.rejection = None
+        self._fetcher.assign(starts)
+        committed = {partition: offset for partition, offset in starts.items() if offset >= 0}
+        for partition in committed.keys() & epochs.keys():
+            self._fetcher.continue_at_commit(partition, committed[partition], OffsetOrigin(epoch=epochs[partition]))
+        self._member.mark_origins({tp: self._positions.origin(tp, offset) for tp, offset in committed.items()})
+        self._assigned = self._assigned.union(starts)
+        self.seen.update(starts)
+        self.resumed = self.resumed or any(offset > 0 for offset in starts.values())
+        self._listener.assigned(starts.keys())
+
+    def _report_loss(self, partition: TopicPartition, offset: int, lost_offset: int) -> None:
+        """Warn once, and leave the reset to the user: some clients commit new offsets with an old epoch."""
+        if self._reported_losses.get(partition) == (offset, lost_offset):
+            return
+        self._reported_losses[partition] = offset, lost_offset
+        group = self._configs.group
+        scope = f"{partition.topic}:{partition.partition}"
+        reset = self._suggest("groups", "reset", "--group", group, "--topic", scope, "--to-offset", str(lost_offset))
+        self._network.notice(
+            f"{partition} has lost its records from offset {lost_offset} on, unless a client has committed offset "
+            f"{offset} of the group {group} with a wrong leader epoch.\n"
+            f"To read the records that have replaced them, stop the group and run: {reset}"
+        )
 
     def _report_join_delay(self, reason: str) -> None:
         self.rejection = f"The group {self._configs.group} cannot start yet: {reason}"

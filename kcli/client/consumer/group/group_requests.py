@@ -2,11 +2,15 @@
 
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
+from uuid import UUID
 
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.member_metadata import read_assignment
+from kcli.client.consumer.read_log import OffsetOrigin
+from kcli.client.consumer.truncation import NO_EPOCH
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import group_by_topic, partitions_by_topic
+from kcli.client.pipeline.topology import Topic
 from kcli_protocol.consumer_protocol import PROTOCOL_TYPE
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.messages.describe_groups import DescribeGroupsResponse
@@ -98,23 +102,40 @@ def read_committed_offsets(response: OffsetFetchResponse) -> tuple[int, dict[Top
     return response.error_code or error, {tp: partition.committed_offset for tp, partition in partitions.items()}
 
 
+def read_committed_epochs(response: OffsetFetchResponse) -> dict[TopicPartition, int]:
+    """Return the leader epochs of the committed offsets that have one."""
+    return {
+        TopicPartition(topic.name, partition.partition_index): partition.committed_leader_epoch
+        for topic in response.topics
+        for partition in topic.partitions
+        if partition.committed_leader_epoch > NO_EPOCH
+    }
+
+
 def offset_commit_request(
-    config: GroupConfig, member: MemberEpoch, offsets: Mapping[TopicPartition, int]
+    config: GroupConfig,
+    member: MemberEpoch,
+    offsets: Mapping[TopicPartition, int],
+    origins: Mapping[TopicPartition, OffsetOrigin] = {},
 ) -> OffsetCommitRequest:
+    """Build an OffsetCommit request. An offset with an origin gets its topic id and its leader epoch."""
+    entries = {}
+    for (name, index), offset in offsets.items():
+        origin = origins.get(TopicPartition(name, index), OffsetOrigin())
+        entries[Topic(name, origin.topic_id), index] = OffsetCommitRequestPartition(index, offset, origin.epoch)
     topics = [
-        OffsetCommitRequestTopic(
-            topic, partitions=[OffsetCommitRequestPartition(*entry) for entry in topic_offsets.items()]
-        )
-        for topic, topic_offsets in group_by_topic(offsets.items()).items()
+        OffsetCommitRequestTopic(topic.name, topic.id, [*partitions.values()])
+        for topic, partitions in group_by_topic(entries.items()).items()
     ]
     return OffsetCommitRequest(
         config.group, member.generation, member.member_id, group_instance_id=config.instance, topics=topics
     )
 
 
-def commit_errors(response: OffsetCommitResponse) -> dict[TopicPartition, int]:
+def commit_errors(response: OffsetCommitResponse, names: Mapping[UUID, str] = {}) -> dict[TopicPartition, int]:
+    """Return each partition's error code. A response that has only topic ids needs their `names`."""
     return {
-        TopicPartition(topic.name, partition.partition_index): partition.error_code
+        TopicPartition(names.get(topic.topic_id, topic.name), partition.partition_index): partition.error_code
         for topic in response.topics
         for partition in topic.partitions
     }

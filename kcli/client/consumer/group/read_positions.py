@@ -2,13 +2,15 @@
 
 A record counts as read when the application has printed or processed it. A partition is read up to the first returned
 record that has not been processed. If there is no such record, it is read up to the fetcher's position, which is known
-even if no record was fetched.
+even if no record was fetched. While records wait, the fetcher may move on to a truncated log or a recreated topic, so
+the origin of such a position is kept here too.
 """
 
 from collections import deque
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
+from kcli.client.consumer.read_log import OffsetOrigin, ReadLog
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli_protocol.records.batch import Record
@@ -17,7 +19,10 @@ NO_END = 1 << 63
 
 
 class ReadPositions:
-    def __init__(self) -> None:
+    """`read_log` returns the log that the fetcher is reading in a partition."""
+
+    def __init__(self, read_log: Callable[[TopicPartition], ReadLog] = lambda partition: ReadLog()) -> None:
+        self._read_log = read_log
         self._chunks: deque[FetchedChunk] = deque()  # fetched, not returned yet
         self._batches: deque[FetchedBatch] = deque()  # of a chunk that was returned in part
         self._records: deque[tuple[TopicPartition, Record]] = deque()  # of a batch that was returned in part
@@ -25,6 +30,9 @@ class ReadPositions:
         self._firsts: dict[TopicPartition, int] = {}
         # The offset after the last returned record, for the same partitions.
         self._ends: dict[TopicPartition, int] = {}
+        # The log of the last returned record, and that of the first unprocessed one, for the same partitions.
+        self._last_logs: dict[TopicPartition, ReadLog] = {}
+        self._first_logs: dict[TopicPartition, ReadLog] = {}
 
     def add(self, chunks: Iterable[FetchedChunk]) -> None:
         """Add chunks from the fetcher, in order."""
@@ -32,6 +40,8 @@ class ReadPositions:
             partition = chunk.topic_partition
             self._firsts.setdefault(partition, chunk.start)
             self._ends[partition] = chunk.end
+            self._last_logs[partition] = log = self._read_log(partition)
+            self._first_logs.setdefault(partition, log)
             self._chunks.append(chunk)
 
     def next_chunk(self) -> FetchedChunk | None:
@@ -55,9 +65,10 @@ class ReadPositions:
         """Mark all records before these offsets as processed."""
         for partition, offset in offsets.items():
             if offset >= self._ends.get(partition, NO_END):
-                del self._firsts[partition], self._ends[partition]
+                self._remove_position(partition)
             elif partition in self._firsts:
                 self._firsts[partition] = offset
+                self._first_logs[partition] = self._last_logs[partition]
 
     def position(self, partition: TopicPartition, fetched: int) -> int:
         """Return the offset of the partition's first unprocessed record.
@@ -66,9 +77,19 @@ class ReadPositions:
         """
         return self._firsts.get(partition, fetched)
 
+    def is_pending(self, partition: TopicPartition) -> bool:
+        """Return whether the partition's position is that of an unprocessed record, or it has been stopped."""
+        return partition in self._firsts
+
+    def origin(self, partition: TopicPartition, position: int) -> OffsetOrigin:
+        """Return the origin of the partition's current `position`."""
+        return (self._first_logs.get(partition) or self._read_log(partition)).origin(position)
+
     def stop_partition(self, partition: TopicPartition, fetched: int) -> None:
         """Return no further records of a partition. Records already returned may still be processed."""
-        self._firsts.setdefault(partition, fetched)
+        if partition not in self._firsts:
+            self._firsts[partition] = fetched
+            self._first_logs[partition] = self._last_logs[partition] = self._read_log(partition)
         self._ends[partition] = NO_END
         self._discard({partition})
 
@@ -77,8 +98,11 @@ class ReadPositions:
         partitions = set(partitions)
         self._discard(partitions)
         for partition in partitions:
-            self._firsts.pop(partition, None)
-            self._ends.pop(partition, None)
+            if partition in self._firsts:
+                self._remove_position(partition)
+
+    def _remove_position(self, partition: TopicPartition) -> None:
+        del self._firsts[partition], self._ends[partition], self._first_logs[partition], self._last_logs[partition]
 
     def _discard(self, partitions: set[TopicPartition]) -> None:
         if any(chunk.topic_partition in partitions for chunk in self._chunks):

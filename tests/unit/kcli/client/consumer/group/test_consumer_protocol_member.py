@@ -1,5 +1,7 @@
 """The state machine of a member with the consumer protocol (KIP-848)."""
 
+from uuid import UUID
+
 from kcli.client.consumer.group.classic_member import Phase
 from kcli.client.consumer.group.consumer_protocol_member import ConsumerProtocolMember
 from kcli.client.consumer.group.effects import (
@@ -14,6 +16,7 @@ from kcli.client.consumer.group.effects import (
 )
 from kcli.client.consumer.group.group_configs import CONSUMER, GroupConfig
 from kcli.client.consumer.group.group_requests import MemberEpoch
+from kcli.client.consumer.read_log import OffsetOrigin
 from kcli.client.model import TopicPartition
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
@@ -67,6 +70,46 @@ def test_heartbeats_follow_the_interval_from_the_coordinator() -> None:
     member = joined()
     assert member.next_ms == BEAT_MS
     assert member.on_time(BEAT_MS) == [report(1, T0, T1)]
+
+
+def test_a_member_without_partitions_sends_its_second_heartbeat_at_the_interval_from_the_coordinator() -> None:
+    member = ConsumerProtocolMember(CONFIGS, ["t"], "me")
+    member.on_time(0)
+    member.on_coordinator(0, 0, NODE)
+    member.on_consumer_heartbeat(10, 0, None, 1, 300, frozenset())
+    assert (member.on_time(309), member.on_time(310)) == ([], [report(1)])
+
+
+def test_a_commit_for_a_deleted_topic_id_is_not_repeated() -> None:
+    member = joined()
+    member.mark_read({T0: 12})
+    assert member.commit_now(0) == [CommitOffsets(at(1), {T0: 12})]
+    assert (member.on_commit(0, {T0: ErrorCode.UNKNOWN_TOPIC_ID}, {T0: 12}), member.uncommitted) == ([], {})
+
+
+def test_an_offset_is_committed_again_if_its_origin_changes_during_the_commit() -> None:
+    old, new = OffsetOrigin(UUID(int=1), 0), OffsetOrigin(UUID(int=2), 0)
+    member = joined()
+    member.mark_read({T0: 12})
+    member.mark_origins({T0: old, T1: old})
+    assert member.commit_now(0) == [CommitOffsets(at(1), {T0: 12}, {T0: old})]
+    member.mark_origins({T0: new})
+    member.on_commit(0, {T0: 0}, {T0: 12})
+    assert member.commit_now(0) == [CommitOffsets(at(1), {T0: 12}, {T0: new})]
+    member.on_commit(0, {T0: 0}, {T0: 12})
+    assert member.uncommitted == {}
+
+
+def test_only_a_partition_that_is_assigned_again_forgets_its_origin() -> None:
+    old, new = OffsetOrigin(UUID(int=1), 0), OffsetOrigin(UUID(int=1), 1)
+    member = joined()
+    member.mark_origins({T0: old, T1: old})
+    member.on_consumer_heartbeat(0, 0, None, 2, BEAT_MS, frozenset({T0}))
+    member.on_consumer_heartbeat(0, 0, None, 3, BEAT_MS, frozenset({T0, T1}))
+    assert member.on_committed_offsets(0, 0, {T1: 20}, {T1: 1})[0] == StartReading({T1: 20}, {T1: 1})
+    member.mark_read({T0: 10, T1: 20})
+    member.mark_origins({T0: new, T1: new})
+    assert member.uncommitted == {T0: 10}
 
 
 def test_a_revoked_partition_is_committed_and_released_while_the_others_are_consumed() -> None:

@@ -1,10 +1,13 @@
 """Which records count as read, so that their offsets may be committed."""
 
+from uuid import UUID
+
 import pytest
 
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.fetched_chunks import BatchRules, ChunkSplitter, FetchedChunk
 from kcli.client.consumer.group.read_positions import ReadPositions
+from kcli.client.consumer.read_log import OffsetOrigin, ReadLog
 from kcli.client.model import TopicPartition
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build, empty
@@ -47,6 +50,31 @@ def test_position_is_the_fetch_position_once_all_records_are_read() -> None:
     reading.add([chunk_of(0, 10, 5)])
     reading.mark_read({T0: 15})
     assert reading.position(T0, 17) == 17
+
+
+def test_a_position_has_the_origin_of_the_last_processed_record_whatever_the_fetcher_reads_by_now() -> None:
+    old_id, new_id = UUID(int=1), UUID(int=2)
+    logs = {T0: ReadLog(OffsetOrigin(old_id, 2), {3: 10, 4: 12})}
+    reading = ReadPositions(logs.get)
+    reading.add([chunk_of(0, 10, 5)])
+    logs[T0] = ReadLog(OffsetOrigin(new_id), {0: 0})
+    assert [reading.origin(T0, offset) for offset in (10, 12, 13)] == [(old_id, 2), (old_id, 3), (old_id, 4)]
+    reading.add([chunk_of(0, 0, 5)])
+    assert reading.origin(T0, 10) == (old_id, 2)
+    reading.mark_read({T0: 3})
+    assert reading.origin(T0, 3) == (new_id, 0)
+
+
+def test_a_stopped_partition_keeps_its_origin_after_the_fetcher_has_dropped_it() -> None:
+    old, new = OffsetOrigin(UUID(int=1), 2), OffsetOrigin(UUID(int=2))
+    logs = {T0: ReadLog(old), T1: ReadLog(old)}
+    reading = ReadPositions(logs.get)
+    reading.add([chunk_of(0, 10, 5)])
+    logs[T0] = ReadLog(new)
+    reading.stop_partition(T0, fetched=0)
+    reading.stop_partition(T1, fetched=7)
+    logs.clear()
+    assert (reading.origin(T0, 10), reading.origin(T1, 7)) == (old, old)
 
 
 def test_next_records_returns_at_most_the_limit_across_batches() -> None:
