@@ -116,6 +116,9 @@ def varint(data: Buffer, at: int) -> tuple[int, int]:
     if byte < 0x80:
         return (byte >> 1) ^ -(byte & 1), at + 1
     value = byte & 0x7F
+    if (byte := data[at + 1]) < 0x80:  # as in most lengths; the loop would take twice as long
+        value |= byte << 7
+        return (value >> 1) ^ -(value & 1), at + 2
     for shift in range(7, _VARINT_BITS, 7):
         at += 1
         byte = data[at]

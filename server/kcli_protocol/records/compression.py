@@ -7,6 +7,9 @@ Source: KIP-110 (zstd), KIP-390 (levels), the LZ4 frame format 1.6, snappy-java'
 """
 
 import struct
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import cache
 from typing import Any
 
 from kcli_protocol.buffers import Buffer
@@ -26,6 +29,9 @@ _LZ4_MIN_HC_LEVEL = 3  # below it, the library may use the fast compressor
 _GZIP_LEVEL = 6
 _LZ4_LEVEL = 9
 _ZSTD_LEVEL = 3
+# Records hardly ever contain these bytes. No byte repeats, so two occurrences cannot overlap.
+SEPARATOR = bytes.fromhex("c1f58e3b9d07e4a662d9b0fa")
+_MIN_JOINED_PARTS = 8  # fewer parts of a chunk are large, so copying them would cost more than the calls
 
 _int = struct.Struct(">i")
 _word = struct.Struct("<I")
@@ -84,6 +90,29 @@ def decompress(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) ->
     finally:
         if len(buffer) <= _MAX_POOLED_BUFFER_BYTES:
             _buffers.append(buffer)
+
+
+def decompress_all(codec: int, parts: Sequence[Buffer], limit: int) -> list[bytes]:
+    """Decompress each part. Raises CorruptData, or TooLarge if the results exceed `limit` bytes together.
+
+    Setting up LZ4 or zstd takes much longer than decompressing a few records. Both read a series of frames in one
+    call, so the parts are joined with a frame that contains SEPARATOR, at which the result is split.
+    """
+    if codec in (LZ4, ZSTD) and len(parts) >= _MIN_JOINED_PARTS:
+        with suppress(Rejected):  # the loop below finds the cause
+            results = decompress(codec, _separator_frame(codec).join(parts), limit).split(SEPARATOR)
+            if len(results) == len(parts):
+                return results
+    results = []
+    for part in parts:
+        results.append(decompress(codec, part, limit))
+        limit -= len(results[-1])
+    return results
+
+
+@cache
+def _separator_frame(codec: int) -> bytes:
+    return compress(codec, SEPARATOR)
 
 
 def compress(codec: int, data: Buffer, level: int | None = None) -> bytes:

@@ -21,16 +21,17 @@ from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import Rejected
 from kcli_protocol.lazy_packages import postpone_init
 from kcli_protocol.records import body, build, compression
-from kcli_protocol.records.batch import CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header, Record, header
+from kcli_protocol.records.batch import ATTRIBUTES_AT, CODEC_MASK, HEADER_SIZE, NO_TIMESTAMP, Header, Record, header
 
 T = TypeVar("T")
 # With larger lists, malloc returns the memory to the system and requests it again.
 LIST_SIZE = 1024
 LIST_BYTES = 64 * 1024
 
-MAX_GROUP_BYTES = 16 << 20  # of the batches that `records_of_batches` decompresses together
+MAX_GROUP_BYTES = 16 << 20  # of the batches that `bodies_of` decompresses together
 _pack = Struct(">qiibIhiqqqhii").pack
 _ATTRIBUTES = Header._fields.index("attributes")
+_AROUND_FLAGS = Struct(f"{ATTRIBUTES_AT}sB{HEADER_SIZE - ATTRIBUTES_AT - 1}s")  # a header in three parts
 
 
 class FastRecord(Protocol):
@@ -72,14 +73,17 @@ def record_lists_of_batch(data: Buffer, head: Header) -> Iterable[Sequence[FastR
     )
 
 
-def records_of_batches(batches: Sequence[Buffer]) -> list[FastRecord] | None:
+def records_of_batches(batches: Sequence[Buffer], bodies: Sequence[Buffer] = ()) -> list[FastRecord] | None:
     """The records of batches that have the same codec, each as it is in a log.
 
     Returns None if they are too large together, or cannot be decoded: `body` has to read them one by one then.
+
+    bodies  the result of `bodies_of`, if the caller already has it
     """
     reader, errors = batch_reader()
     try:
-        uncompressed = _decompressed(batches) if header(batches[0]).codec else batches
+        is_compressed = header(batches[0]).codec
+        uncompressed = map(_with_body, batches, bodies or bodies_of(batches)) if is_compressed else batches
         return list(chain.from_iterable(map(reader, uncompressed)))
     except Rejected:
         return None
@@ -87,13 +91,20 @@ def records_of_batches(batches: Sequence[Buffer]) -> list[FastRecord] | None:
         return None
 
 
-def _decompressed(batches: Sequence[Buffer]) -> Iterator[bytes]:
-    remaining_bytes = MAX_GROUP_BYTES
-    for data in batches:
-        head = header(data)
-        records_data = compression.decompress(head.codec, data[HEADER_SIZE:], remaining_bytes)
-        remaining_bytes -= len(records_data)
-        yield uncompressed_batch(records_data, head)
+def bodies_of(batches: Sequence[Buffer]) -> Sequence[Buffer]:
+    """The uncompressed bytes after the header of each batch. All must have the same codec.
+
+    Raises Rejected if one cannot be decompressed, or they are too large together.
+    """
+    bodies = [data[HEADER_SIZE:] for data in batches]
+    codec = header(batches[0]).codec
+    return compression.decompress_all(codec, bodies, MAX_GROUP_BYTES) if codec else bodies
+
+
+def _with_body(batch: Buffer, uncompressed: Buffer) -> bytes:
+    """Like `uncompressed_batch`, but without decoding the header."""
+    before, flags, after = _AROUND_FLAGS.unpack_from(batch)
+    return _AROUND_FLAGS.pack(before, flags & ~CODEC_MASK, after) + uncompressed
 
 
 def summarize(data: Buffer, summary: Callable[[Iterable[FastRecord]], T]) -> T:
@@ -204,10 +215,7 @@ def _agrees_with_body(reader: Any, errors: tuple[type[Exception], ...]) -> bool:
     ]
     for timestamp_type in (0, 1):
         data = build.build(samples, base_offset=1 << 40, timestamp_type=timestamp_type)
-        decoded = [
-            Record(record.offset, timestamp_of(record), record.key, record.value, tuple(record.headers))
-            for record in reader(memoryview(data))
-        ]
+        decoded = list(map(as_record, reader(memoryview(data))))
         if decoded != list(_read_with_body(data)):
             return False
     try:
@@ -219,6 +227,13 @@ def _agrees_with_body(reader: Any, errors: tuple[type[Exception], ...]) -> bool:
 
 def _read_with_body(data: Buffer) -> Iterator[Record]:
     return body.records(bytes(data[HEADER_SIZE:]), header(data))
+
+
+def as_record(record: FastRecord) -> Record:
+    """Return a record of either reader as `body` returns it."""
+    if isinstance(record, Record):
+        return record
+    return Record(record.offset, timestamp_of(record), record.key, record.value, tuple(record.headers))
 
 
 def timestamp_of(record: FastRecord) -> int:
