@@ -122,6 +122,11 @@ else:
         return SelectableInput(file, lambda: None, lambda: read(file, chunk_bytes))
 
 
+def is_readable(file: int, wait_ms: float) -> bool:
+    """Return whether the `file` of a SelectableInput has data, or has ended, within `wait_ms`."""
+    return bool(select.select([file], [], [], wait_ms / 1000)[0])
+
+
 def is_regular_file(file: int) -> bool:
     try:
         return stat.S_ISREG(os.fstat(file).st_mode)

@@ -6,6 +6,7 @@ arrive at the old sender.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
@@ -67,8 +68,13 @@ class PartitionSender:
         self.options = options
         self.on_result = on_result
         self._in_flight: list[QueuedBatch] = []
-        self._request = produce_request.SingleBatchRequest(
-            version, options.acks, options.timeout_ms, topic, queue.partition, options.transactional_id
+
+    @cached_property
+    def _request(self) -> produce_request.SingleBatchRequest:
+        """Most partitions of a wide topic never need this, because their batches share requests."""
+        options = self.options
+        return produce_request.SingleBatchRequest(
+            self.version, options.acks, options.timeout_ms, self.topic, self.queue.partition, options.transactional_id
         )
 
     @property

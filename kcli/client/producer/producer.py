@@ -37,7 +37,7 @@ BURST_BYTES = 1 << 18  # closed batches are sent when they have this size, or wh
 QUEUES_PER_BATCH = 4  # with many active queues a burst needs more batches, so that they share requests
 # Grouping a chunk by partition pays from this many records in all, and this many for each partition.
 MIN_GROUPED_RECORDS = 200
-MIN_GROUP_SIZE = 3
+MIN_GROUP_SIZE = 1
 MAX_FIELD_OVERHEAD = 11  # the lengths of the key and the value, and the number of headers
 
 

@@ -242,6 +242,7 @@ class LineSender:
             notice=self._warn,
             editor=self._editor,
             is_paced=self._task.rate is not None,
+            gathers=self._task.rate is None and not self._task.sync,
         )
         if self._task.rate is None:
             return chunks

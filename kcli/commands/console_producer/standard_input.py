@@ -12,6 +12,40 @@ from kcli.system.standard_streams import TERMINAL_LINE_BYTES
 
 CHUNK_BYTES = 1 << 20
 PACED_CHUNK_BYTES = 1 << 14  # a stop drops the lines that were read from a pipe, but are not due yet
+FULL_PIPE_BYTES = 1 << 16  # a read of this size shows that the writer is ahead
+MAX_GATHER_MS = 2.0  # the wait for all further reads of a chunk; a writer needs a moment to refill its pipe
+
+
+class GatheredReads:
+    """Joins the reads of a pipe whose writer is ahead. One read has too few records to group them by partition."""
+
+    def __init__(self, file: int, read_chunk: Callable[[], bytes], now_ms: Callable[[], float]) -> None:
+        self._file = file
+        self._read_chunk = read_chunk
+        self._now_ms = now_ms
+        self._total_bytes = 0
+        self._error: OSError | None = None
+
+    def read(self) -> bytes:
+        """Return the next chunk, or no bytes at the end. Raises the input's OSError, after the data before it."""
+        if self._error:
+            raise self._error
+        pieces = [self._read_chunk()]
+        size = len(pieces[0])
+        # An invalid line drops the rest of its chunk, and usually comes early. So the chunks grow slowly.
+        enough_bytes = min(self._total_bytes // 2, CHUNK_BYTES)
+        deadline_ms = self._now_ms() + MAX_GATHER_MS
+        try:
+            while pieces[-1] and FULL_PIPE_BYTES <= size < enough_bytes and self._has_more(deadline_ms):
+                pieces.append(self._read_chunk())
+                size += len(pieces[-1])
+        except OSError as error:
+            self._error = error
+        self._total_bytes += size
+        return b"".join(pieces)
+
+    def _has_more(self, deadline_ms: float) -> bool:
+        return standard_streams.is_readable(self._file, max(deadline_ms - self._now_ms(), 0))
 
 
 def lines(
@@ -23,16 +57,19 @@ def lines(
     editor: Editor | None,
     *,
     is_paced: bool = False,
+    gathers: bool = False,
 ) -> Iterator[list[bytes]]:
     """Yield lines up to the end of the input, or until `stopped`. Raises Failure.
 
     is_paced  whether the caller holds lines back, and polls the producer meanwhile
+    gathers   whether a pipe with a fast writer is read in chunks as large as those of a file
     """
     is_typed = editor is None and standard_streams.is_terminal(STDIN)  # noqa: TID251
     shows_prompt = is_typed and standard_streams.is_terminal(STDOUT)  # noqa: TID251
     file, request_chunk, read_chunk = standard_streams.selectable_input(
         editor.file if editor else STDIN, PACED_CHUNK_BYTES if is_paced else CHUNK_BYTES, reads_ahead=not is_paced
     )
+    read_chunk = GatheredReads(file, read_chunk, network.now_ms).read if gathers else read_chunk
     can_poll = network.watch(file)
     if editor:
         editor.open()
