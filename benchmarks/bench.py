@@ -48,6 +48,7 @@ class Table(StrEnum):
     BROKER_CPU = "broker_cpu", "Broker CPU time per producer flush", "kcli", "Apache Kafka"
     THREE_BROKERS = "three_brokers", "Three brokers", "kcli", "Apache Kafka"
     WIDE_TOPIC = "wide_topic", "Tool CPU time on a wide topic", "kcli", "kcat"
+    SEARCH = "search", "CPU time of a search", "kcli", "kcat and grep"
     LIBRDKAFKA = "librdkafka", "Tools and librdkafka, with the same broker", "kcli", "librdkafka"
     SQL = "sql", "SQL on a topic, and DuckDB on a file", "kcli sql", "DuckDB"
     PLANNER = "planner", "The reassignment planner"

@@ -76,7 +76,7 @@ def _consume(bench: Bench, warm_jvm: WarmTools) -> Iterator[Row]:
         for source in (on_ours, on_kafka):
             tools.produce(tools.ours, *source, DEFAULTS)
         sides = {
-            "our tool": partial(tools.consume_steadily, tools.ours, *on_kafka),
+            "our tool": partial(tools.consume_steadily, tools.ours, *on_kafka, tools.NO_CRC_CHECKS),
             "Kafka": partial(tools.consume_steadily, warm_jvm, *on_kafka),
             "our broker": partial(tools.consume_steadily, warm_jvm, *on_ours),
         }

@@ -19,7 +19,7 @@ from benchmarks.bench import Bench, Row, Table
 from benchmarks.cpu_time import CpuTime, compare, measuring
 from benchmarks.measures import output
 from benchmarks.stock import WarmTools
-from benchmarks.tools import ours
+from benchmarks.tools import NO_CRC_CHECKS, ours
 from tests.support.workloads.clients import create_topic
 
 RECORDS, FEW_RECORDS = 200_000, 100
@@ -152,7 +152,8 @@ def _consume_cases(bench: Bench) -> dict[str, Calls]:
         )
 
     def perf_test(count: int) -> Call:
-        return Call("consumer-perf-test", (*source(SMALL_BATCHES, count), "--timeout=60000", f"--num-records={count}"))
+        options = ("--timeout=60000", f"--num-records={count}", *NO_CRC_CHECKS)
+        return Call("consumer-perf-test", (*source(SMALL_BATCHES, count), *options))
 
     return {
         "`consume`, batches of about 50 records, 12 partitions": consume(FULL_BATCHES),

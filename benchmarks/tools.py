@@ -16,6 +16,8 @@ from benchmarks.stock import WarmTools, tool_command
 
 WARMUP_SHARE = 3  # the warm-up is 1/WARMUP_SHARE of the records
 COUNT_ONLY = ("--count-only",)  # kcli only: measures the broker, not the consumer
+# Kafka's consumer-perf-test turns this check off, and kcli's leaves it on.
+NO_CRC_CHECKS = ("--command-property", "check.crcs=false")
 Command = Callable[..., list[str]]
 Tool = Command | WarmTools
 _PRODUCED = re.compile(
@@ -103,9 +105,9 @@ def consume(tool: Tool, bootstrap: str, topic: str, records: int, options: Seque
     return Measurement(float(row[_FETCH_RATE]), float(row[_FETCH_RATE + 1]), 0.0, cpu_s)
 
 
-def consume_steadily(tool: Tool, bootstrap: str, topic: str, records: int) -> Measurement:
-    """Run a consumer-perf-test with its defaults, and take its rate from the reports after the warm-up."""
-    rows, cpu_s = _consumed(tool, bootstrap, topic, records, _DETAILED)
+def consume_steadily(tool: Tool, bootstrap: str, topic: str, records: int, options: Sequence[str] = ()) -> Measurement:
+    """Like `consume`, but take the rate from the reports after the warm-up."""
+    rows, cpu_s = _consumed(tool, bootstrap, topic, records, (*_DETAILED, *options))
     steady_rows = [row for row in rows if int(row[_RECORDS]) >= records // WARMUP_SHARE]
     assert len(steady_rows) > 1, f"{records} records are too few for a steady state"
     first, last = steady_rows[0], steady_rows[-1]
