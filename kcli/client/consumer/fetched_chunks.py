@@ -5,15 +5,20 @@ time creates no objects for the batches, and does its own work once for hundreds
 """
 
 import struct
+from bisect import bisect
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from itertools import accumulate, chain, groupby, islice, takewhile
 from operator import itemgetter
 from typing import Final, NamedTuple
 
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.partition_index import PartitionState
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
-from kcli_protocol.records import fast_reader
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, Find, records_containing
+from kcli_protocol.buffers import Buffer
+from kcli_protocol.errors import Rejected
+from kcli_protocol.records import body, fast_reader
 from kcli_protocol.records.batch import (
     APPEND_TIME,
     CONTROL,
@@ -34,6 +39,9 @@ CHUNK_BYTES: Final = fast_reader.LIST_BYTES
 _IN_TRANSACTION: Final = CONTROL | TRANSACTIONAL
 # Length, magic, CRC, attributes, and the number of records.
 _read_fields: Final = struct.Struct(">8xi4xbIh34xi").unpack_from
+_read_base_offset: Final = struct.Struct(">q").unpack_from
+_read_timestamps: Final = struct.Struct(">27xqq").unpack_from
+_read_count: Final = struct.Struct(">57xi").unpack_from
 
 CorruptBatches = list[tuple[FetchedBatch, Corrupt]]
 
@@ -95,6 +103,47 @@ class FetchedChunk:
     def has_append_time(self) -> bool:
         return bool(self.attributes & APPEND_TIME)
 
+    @property
+    def is_whole(self) -> bool:
+        """Return whether the offsets from `start` up to `end` cover all batches."""
+        first = header(self.batch_data[0])
+        last = header(self.batch_data[-1])
+        return self.start <= first.base_offset and self.end >= last.next_offset
+
+    @property
+    def count(self) -> int:
+        """The number of records from `start` up to `end`."""
+        if self.is_whole:
+            return self.stored_count
+        return sum(batch.count for batch in self.batches() if batch.start < batch.end)
+
+    @property
+    def size(self) -> int:
+        """The size of all batches in the log."""
+        return sum(map(len, self.batch_data))
+
+    def header_timestamps(self) -> list[int]:
+        """Return the base timestamp and the maximum timestamp of the first batch, then of the second, and so on."""
+        return list(chain.from_iterable(map(_read_timestamps, self.batch_data)))
+
+    def drop_empty_batches(self) -> None:
+        """Remove the batches that have no records from `start` up to `end`. No batch may remain."""
+        if self.is_whole and (0,) not in map(_read_count, self.batch_data):
+            return
+        in_range = takewhile(lambda batch: batch.head.base_offset < self.end, self.batches())
+        batches = [batch for batch in in_range if batch.count > 0]
+        self.batch_data = [batch.data for batch in batches]
+        self.stored_count = sum(batch.head.count for batch in batches)
+
+    def batch_with(self, offset: int) -> FetchedBatch:
+        """Return the last of `batches` that begins at or before an offset, or else the first."""
+        index = max(bisect(self.batch_data, (offset,), key=_read_base_offset) - 1, 0)
+        start = max(self.start, header(self.batch_data[index - 1]).next_offset) if index else self.start
+        data = self.batch_data[index]
+        batch = FetchedBatch(self.topic, self.partition, header(data), data, start)
+        batch.end = min(batch.end, self.end)
+        return batch
+
     def batches(self) -> Iterator[FetchedBatch]:
         """Yield this chunk's record batches, each limited to the chunk's offset range."""
         start = self.start
@@ -104,17 +153,65 @@ class FetchedChunk:
             batch.end = min(batch.end, self.end)
             yield batch
 
-    def records(self) -> Sequence[FastRecord] | None:
+    def bodies(self) -> Sequence[Buffer] | None:
+        """Return the decompressed records of each batch, or None if the batches must be read individually."""
+        try:
+            return fast_reader.bodies_of(self.batch_data)
+        except Rejected:
+            return None
+
+    def records(self, bodies: Sequence[Buffer] = ()) -> Sequence[FastRecord] | None:
         """Decode and return this chunk's records in one pass, from offset `start` up to offset `end`.
 
         Return None if the batches must be read individually: they are too large together, or a batch cannot be decoded.
+
+        bodies  the result of `bodies`, if the caller already has it
         """
-        records = fast_reader.records_of_batches(self.batch_data)
+        records = fast_reader.records_of_batches(self.batch_data, bodies)
+        return records and self._in_range(records)
+
+    def records_at(self, find: Find, *, is_long_run: bool) -> Sequence[FastRecord] | None:
+        """Search the bytes of all batches at once, and return at least the records at the positions that `find` gives.
+
+        Return None if the batches must be read individually.
+
+        is_long_run  whether there are enough records to pay for importing the compiled reader
+        """
+        if (bodies := self.bodies()) is None:
+            return None
+        try:
+            found = find(b"".join(bodies))
+            # From this many positions on, decoding all records with the compiled reader is faster.
+            many = max(self.stored_count // 2, 1)
+            positions = None if found is None else list(islice(found, many))
+            if positions is not None and len(positions) < many:
+                return self._in_range(self._records_containing(bodies, positions))
+            if is_long_run:
+                return self.records(bodies)
+            of_batches = map(body.records, map(bytes, bodies), map(header, self.batch_data))
+            return self._in_range(list(chain.from_iterable(of_batches)))
+        except (Corrupt, IndexError, Rejected):
+            return None
+
+    def _records_containing(self, bodies: Sequence[Buffer], positions: Sequence[int]) -> Sequence[FastRecord]:
+        """Decode the records at these byte positions of the joined bodies."""
+        starts = list(accumulate(map(len, bodies), initial=0)) if positions else []
+        records = list[FastRecord]()
+        for next_index, of_batch in groupby(positions, partial(bisect, starts)):
+            index = next_index - 1
+            in_body = [position - starts[index] for position in of_batch]
+            records += records_containing(bytes(bodies[index]), header(self.batch_data[index]), in_body)
+        return records
+
+    def _in_range(self, records: Sequence[FastRecord]) -> Sequence[FastRecord]:
         start = self.start
         end = self.end
         if records and (records[0].offset < start or records[-1].offset >= end):
             return [record for record in records if start <= record.offset < end]
         return records
+
+
+Source = FetchedChunk | FetchedBatch
 
 
 class ChunkSplitter:

@@ -5,7 +5,7 @@ Source: KIP-98.
 
 import re
 import struct
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import lru_cache
 from typing import TypeVar
 
@@ -25,11 +25,14 @@ from kcli_protocol.records.batch import (
     Header,
     Record,
     crc32c,
+    header_of,
 )
 from kcli_protocol.records.body import varint, zigzag
 from kcli_protocol.records.compression import MAX_DECOMPRESSED_BYTES, CorruptData, TooLarge, decompress
 
 T = TypeVar("T")
+# Gets decompressed records, and returns the ascending byte positions of possible matches, or None for all records.
+Find = Callable[[bytes], Iterable[int] | None]
 MAGIC_AT = 16
 _SIZE_AND_MAGIC = struct.Struct(">8xi4xb").unpack_from
 
@@ -95,7 +98,7 @@ def first_timestamp(data: memoryview) -> int | None:
 class FetchedBatch:
     """A batch of a partition, from offset `start` (which may be inside it) up to `end` (exclusive).
 
-    Nothing is checked or decompressed before it is needed.
+    Nothing is checked or decompressed before it is needed. A batch can stand for a `FetchedChunk` of one batch.
     """
 
     __slots__ = ("_data", "end", "head", "partition", "start", "topic")
@@ -118,6 +121,10 @@ class FetchedBatch:
         return TopicPartition(self.topic, self.partition)
 
     @property
+    def attributes(self) -> int:
+        return self.head.attributes
+
+    @property
     def has_append_time(self) -> bool:
         return self.head.has_append_time
 
@@ -129,12 +136,28 @@ class FetchedBatch:
     @property
     def count(self) -> int:
         """The number of records from `start` up to `end`."""
+        return self.head.count if self.is_whole else len(self.offsets())
+
+    @property
+    def size(self) -> int:
+        """The size of the whole batch in the log."""
+        return len(self._data)
+
+    def header_timestamps(self) -> list[int]:
+        return [self.head.base_timestamp, self.head.max_timestamp]
+
+    def batches(self) -> Iterator["FetchedBatch"]:
+        yield self
+
+    def batch_with(self, offset: int) -> "FetchedBatch":
+        return self
+
+    def offsets(self) -> Sequence[int]:
+        """Return the offsets of `records()`. Only a batch with gaps is decoded for that."""
         head = self.head
-        if self.is_whole:
-            return head.count
         if head.count == head.last_offset_delta + 1:
-            return max(min(self.end, head.next_offset) - max(self.start, head.base_offset), 0)
-        return len(self.records())
+            return range(max(self.start, head.base_offset), min(self.end, head.next_offset))
+        return [record.offset for record in self.records()]
 
     def offset_at(self, index: int) -> int:
         """Return the offset of `records()[index]`. Only a batch with gaps is decoded for that."""
@@ -175,16 +198,12 @@ class FetchedBatch:
             return records
         return [record for record in records if start <= record.offset < end]
 
-    def records_at(self, find: Callable[[bytes], Iterable[int] | None]) -> list[Record]:
-        """Return only the records that match a search of the batch's raw bytes, between offsets `start` and `end`.
-
-        `find` receives the decompressed records and returns the byte positions of its matches in ascending order, or
-        None to select all records.
-        """
+    def records_at(self, find: Find) -> list[Record]:
+        """Return only the records that match a search of the batch's raw bytes, between offsets `start` and `end`."""
 
         def parse(data: bytes, head: Header) -> list[Record]:
             positions = find(data)
-            return _records(data, head) if positions is None else _records_at(data, head, positions)
+            return _records(data, head) if positions is None else records_containing(data, head, positions)
 
         return [record for record in self._read(parse) if self.start <= record.offset < self.end]
 
@@ -211,11 +230,11 @@ def _records(data: bytes, head: Header) -> list[Record]:
     return list(body.records(data, head))
 
 
-def _records_at(data: bytes, head: Header, positions: Iterable[int]) -> list[Record]:
+def records_containing(data: bytes, head: Header, positions: Iterable[int]) -> list[Record]:
     """Decode only the records that contain these byte positions; other records are skipped by their lengths."""
     records = list[Record]()
     next_start = 0
-    head = head._replace(count=1)
+    head = header_of((*head[:-1], 1))  # with a count of 1; `_replace` takes three times as long
     for position in positions:
         if position < next_start:
             continue

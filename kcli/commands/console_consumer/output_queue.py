@@ -12,7 +12,7 @@ class PrintedRecords(NamedTuple):
     """The formatted output of one or more records from the same partition.
 
     next_offset  the offset after these records
-    split        returns one PrintedRecords per record, if there are several
+    split        returns parts that have at most one record each
     """
 
     topic_partition: TopicPartition
@@ -71,7 +71,7 @@ class OutputQueue:
                 self._entries.popleft()
                 self._written -= len(entry.text)
                 next_offsets[entry.topic_partition] = entry.next_offset
-            elif self._written and entry.split:
+            elif entry.split:  # even if nothing is written, it may begin with batches that have no match
                 self._entries.popleft()
                 self._entries.extendleft(reversed(entry.split()))
             else:

@@ -7,10 +7,12 @@ or get different schema ids, or if it is too large for the target.
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import accumulate, chain
+from operator import attrgetter
 from typing import NamedTuple
 
+from kcli.client.consumer.fetched_chunks import Source
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, own_records
 from kcli.client.pipeline.encoding import Batch, BatchList
@@ -19,6 +21,7 @@ from kcli.commands.copy.plan import LeftRecords, Route
 from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli_protocol.records.batch import APPEND_TIME, DELETE_HORIZON, HEADER_SIZE, Record
+from kcli_protocol.records.fast_reader import FastRecord, as_record
 
 # A Produce request carries one batch per partition, so merging uncompressed batches below both limits is cheaper.
 FEW_RECORDS = 8
@@ -96,32 +99,65 @@ class Packed:
             self.batches[target] = _without_records(self.batches[target], sorted(indexes))
 
 
+class _Selection:
+    """Applies a filter to fetched batches. Its attributes are those of `Packed`."""
+
+    def __init__(self, record_filter: RecordFilter) -> None:
+        self._filter = record_filter
+        self.unreadable: list[LeftRecords] = []
+        self.undecided: UndecidedRecord | None = None
+        self.ends: dict[TopicPartition, int] = {}
+
+    def batches(self, sources: Iterable[Source]) -> Iterator[tuple[FetchedBatch, list[Record] | None]]:
+        """Yield the batches that may have selected records, each with these records, or with None for all."""
+        for source in sources:
+            if self._filter.selects_all:
+                yield from ((batch, None) for batch in source.batches())
+            elif self.undecided:
+                first = next(source.batches())
+                self.ends.setdefault(source.topic_partition, max(first.start, first.head.base_offset))
+            elif isinstance(source, FetchedBatch):
+                try:
+                    candidates = self._filter.candidates_of_batch(source)
+                except Corrupt as corruption:
+                    self.unreadable.append(left_batch(source, corruption))
+                else:
+                    yield from self._matches(source, candidates)
+            elif (of_chunk := self._filter.candidates_of_chunk(source)) is not None:
+                yield from self._matches(source, of_chunk)
+            else:
+                yield from self.batches(source.batches())
+
+    def _matches(self, source: Source, candidates: Sequence[FastRecord]) -> Iterator[tuple[FetchedBatch, list[Record]]]:
+        matching, self.undecided = self._filter.select(source, candidates)
+        if self.undecided:
+            self.ends[source.topic_partition] = source.end
+        first = 0
+        while first < len(matching):
+            batch = source.batch_with(matching[first].offset)
+            end = bisect_left(matching, batch.end, first + 1, key=attrgetter("offset"))
+            yield batch, list(map(as_record, matching[first:end]))
+            first = end
+
+
 def pack(
-    batches: Iterable[FetchedBatch],
+    batches: Iterable[Source],
     routes: Mapping[str, Route],
     record_filter: RecordFilter,
     translate: Translate | None = None,
 ) -> Packed:
-    """Pack fetched batches into batches for the target partitions. Each source partition's batches must be in order."""
+    """Pack fetched batches or chunks into batches for the target partitions. Each source partition must be in order."""
     targets = defaultdict[TopicPartition, BatchList](BatchList)
     origins = defaultdict[TopicPartition, list[_Origin]](list)
-    unreadable = []
-    undecided = None
-    ends = dict[TopicPartition, int]()
-    for batch in sorted(batches, key=lambda batch: (batch.topic, batch.partition)):
+    selection = _Selection(record_filter)
+    for batch, selected in selection.batches(sorted(batches, key=lambda batch: (batch.topic, batch.partition))):
         route = routes[batch.topic]
         head = batch.head
         source = batch.topic_partition
-        if undecided:
-            ends.setdefault(source, max(batch.start, head.base_offset))
-            continue
         try:
-            selected, undecided = (None, None) if record_filter.selects_all else record_filter.search(batch)
-            if undecided:
-                ends[source] = batch.end
             records = _records_to_encode(batch, route, selected, translate)
         except Corrupt as corruption:
-            unreadable.append(left_batch(batch, corruption))
+            selection.unreadable.append(left_batch(batch, corruption))
             continue
         if records is None:
             target = TopicPartition(route.target, batch.partition)
@@ -142,7 +178,7 @@ def pack(
         target: [part for batch in batch_list.close() for part in _split(batch, limits[target.topic])]
         for target, batch_list in targets.items()
     }
-    return Packed(packed, origins, unreadable, undecided, ends)
+    return Packed(packed, origins, selection.unreadable, selection.undecided, selection.ends)
 
 
 def left_batch(batch: FetchedBatch, corruption: Corrupt) -> LeftRecords:

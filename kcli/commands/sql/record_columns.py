@@ -7,6 +7,7 @@ from operator import attrgetter
 
 import pyarrow
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk, Source
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.commands.sql.field_usage import PARTS
 from kcli.records.consoles.schema_census import SchemaCensus
@@ -59,15 +60,23 @@ class RecordColumns:
     def add(self, batch: FetchedBatch) -> None:
         """Append the records of a batch to the columns. Raises Corrupt."""
         data = bytes(batch.decompressed())
-        may_have_schema_header = bool(self._decodable_parts) and framing.HEADER_ENDING in data
+        may_have_schema_header = self._may_have_schema_header(data)
         try:
             for records in fast_reader.record_lists(data, batch.head) if batch.is_whole else [batch.records()]:
                 self._add_records(batch, records, may_have_schema_header=may_have_schema_header)
         except Rejected as error:
             raise Corrupt(f"{batch.description} has a record that cannot be read") from error
-        self.size += len(data)
-        if self.size - self._converted_size >= MAX_UNCONVERTED_BYTES:
-            self._convert()
+        self._add_size(len(data))
+
+    def add_chunk(self, chunk: FetchedChunk) -> bool:
+        """Append the records of a chunk. Return False if its batches must be added individually instead."""
+        bodies = chunk.bodies()
+        if bodies is None or (records := chunk.records(bodies)) is None:
+            return False
+        data = b"".join(bodies)
+        self._add_records(chunk, records, may_have_schema_header=self._may_have_schema_header(data))
+        self._add_size(len(data))
+        return True
 
     def take(self) -> pyarrow.Table:
         self._convert()
@@ -76,7 +85,15 @@ class RecordColumns:
         self.count = self.size = self._converted_size = 0
         return pyarrow.concat_tables(tables)
 
-    def _add_records(self, batch: FetchedBatch, records: Sequence[FastRecord], *, may_have_schema_header: bool) -> None:
+    def _may_have_schema_header(self, data: bytes) -> bool:
+        return bool(self._decodable_parts) and framing.HEADER_ENDING in data
+
+    def _add_size(self, size: int) -> None:
+        self.size += size
+        if self.size - self._converted_size >= MAX_UNCONVERTED_BYTES:
+            self._convert()
+
+    def _add_records(self, batch: Source, records: Sequence[FastRecord], *, may_have_schema_header: bool) -> None:
         self.count += len(records)
         decoded = {}
         for part in self._decodable_parts:
@@ -98,7 +115,7 @@ class RecordColumns:
         self._values = {name: [] for name in self._values}
         self._converted_size = self.size
 
-    def _decode(self, part: str, batch: FetchedBatch, records: Sequence[FastRecord]) -> list[Decoded | None]:
+    def _decode(self, part: str, batch: Source, records: Sequence[FastRecord]) -> list[Decoded | None]:
         if part == KEY:
             decoded = [self._decoder.key(record.key, record.headers, batch.topic) for record in records]
         else:

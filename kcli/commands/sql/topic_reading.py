@@ -239,14 +239,18 @@ class TopicReading:
 
     def _read_chunks(self, reader: RangeReader) -> Iterator[Chunk]:
         count = 0
-        for batch in reader:
-            records = self._records[batch.topic]
-            records.add(batch)
-            self._bar.update(reader.progress)
-            enough = min(max(count, FIRST_CHUNK_RECORDS), MAX_CHUNK_RECORDS)
-            if records.count >= enough or records.size >= MAX_CHUNK_BYTES:
-                count += records.count
-                yield Chunk(batch.topic, records.take(), self._has_maps(batch.topic), count)
+        while not reader.is_finished:
+            for fetched in reader.poll_chunks():
+                records = self._records[fetched.topic]
+                self._bar.update(reader.progress)
+                # A chunk for the database ends with the batch that fills it, since a LIMIT may need no more.
+                if _has_room(records, count, fetched.stored_count) and records.add_chunk(fetched):
+                    continue
+                for batch in fetched.batches():
+                    records.add(batch)
+                    if not _has_room(records, count):
+                        count += records.count
+                        yield Chunk(batch.topic, records.take(), self._has_maps(batch.topic), count)
         for topic, records in self._records.items():
             count += records.count
             yield Chunk(topic, records.take(), self._has_maps(topic), count, is_last=True)
@@ -255,3 +259,9 @@ class TopicReading:
         return any(
             isinstance(alternative, Entries) for declared in self._declared(topic).values() for alternative in declared
         )
+
+
+def _has_room(records: RecordColumns, loaded_count: int, added_count: int = 0) -> bool:
+    """Return whether the next chunk for the database is still incomplete with `added_count` more records."""
+    enough = min(max(loaded_count, FIRST_CHUNK_RECORDS), MAX_CHUNK_RECORDS)
+    return records.count + added_count < enough and records.size < MAX_CHUNK_BYTES

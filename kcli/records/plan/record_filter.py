@@ -1,20 +1,23 @@
 """Which records to print: by key, by header, and by text anywhere in a record.
 
-A batch is searched as a whole first, because most batches have no matching record: then none of its records is decoded.
+The bytes of a chunk or a batch are searched first. Only the records at which they match, the candidates, are decoded.
 Keys and values with a schema or with JSON escapes are also compared in their decoded form, if their bytes do not match.
 """
 
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import suppress
-from typing import NamedTuple, Protocol
+from typing import NamedTuple, Protocol, TypeVar
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk, Source
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.errors import ConfigurationError, Failure
 from kcli.records.plan.json_escapes import EscapedText, escaped_text, unescaped
 from kcli.text.patterns import compile_pattern
 from kcli_protocol.records.batch import Record as BatchRecord
+from kcli_protocol.records.fast_reader import FastRecord
 
+Candidate = TypeVar("Candidate", bound=FastRecord)
 # A search string that contains `":` is a JSON fragment, and matches with or without whitespace between its tokens.
 _FIELD_NAME_END = re.compile(r'"\s*:')
 _JSON_GAP = re.compile(r'(?<=":)\s*|(?<=")\s+(?=:)|(?<=" :)\s*|(?<=[{\[,])\s*(?="[^"]*"\s*:)')
@@ -108,7 +111,8 @@ class RecordFilter(NamedTuple):
     texts        strings that must each occur in the key, in the value, or in a header's name or value
     headers      (name, value) pairs that the record must have
     decoder      None: only bytes are compared
-    on_batch     is called with each batch that `search` gets
+    on_batch     is called with each batch before it is searched
+    on_chunk     is called likewise with each chunk, and returns False to have its batches searched individually
 
     `key_text_pattern` is `key_pattern` for characters instead of bytes, if it is not ASCII. Either may match.
     """
@@ -120,6 +124,7 @@ class RecordFilter(NamedTuple):
     decoder: Decoder | None = None
     key_text_pattern: re.Pattern[str] | None = None
     on_batch: Callable[[FetchedBatch], None] | None = None
+    on_chunk: Callable[[FetchedChunk], bool] | None = None
 
     @property
     def selects_all(self) -> bool:
@@ -132,17 +137,49 @@ class RecordFilter(NamedTuple):
 
         If a record is undecided, `batch.end` becomes its offset, and the error is returned with the earlier matches.
         """
+        return self.select(batch, iterate(self.candidates_of_batch(batch)))
+
+    def candidates_of_batch(self, batch: FetchedBatch) -> list[BatchRecord]:
+        """Return the records that may match. Raises Corrupt."""
         if self.selects_all:
-            return batch.records(), None
+            return batch.records()
         if self.on_batch:
             self.on_batch(batch)
-        matching = list[BatchRecord]()
-        for record in iterate(batch.records_at(self.positions)):
+        return batch.records_at(self.positions)
+
+    def candidates_of_chunk(self, chunk: FetchedChunk, *, is_long_run: bool = True) -> Sequence[FastRecord] | None:
+        """Return the records that may match, or None if the chunk's batches must be searched individually.
+
+        is_long_run  whether there are enough records to pay for importing the compiled reader
+        """
+        if self.selects_all:
+            return chunk.records() if is_long_run else None
+        candidates = chunk.records_at(self.positions, is_long_run=is_long_run)
+        if candidates is None or (self.on_chunk and not self.on_chunk(chunk)):
+            return None
+        return candidates
+
+    def select(
+        self, source: Source, candidates: Iterable[Candidate], limit: int | None = None
+    ) -> tuple[list[Candidate], UndecidedRecord | None]:
+        """Return the matches among the candidates of a chunk or a batch, and lower `source.end` if the search stops.
+
+        It stops before an undecided record, whose error is returned with the earlier matches, or after the batch in
+        which the matches reach `limit`.
+        """
+        if self.selects_all:
+            return list(candidates), None
+        matching = list[Candidate]()
+        for record in candidates:
+            if record.offset >= source.end:
+                break
             try:
-                if self.selects(record, batch.topic):
+                if self.selects(record, source.topic):
                     matching.append(record)
+                    if len(matching) == limit:
+                        source.end = source.batch_with(record.offset).end
             except UndecidedRecord as undecided:
-                batch.end = record.offset
+                source.end = record.offset
                 return matching, undecided
         return matching, None
 
@@ -173,10 +210,10 @@ class RecordFilter(NamedTuple):
         )
 
     def _has_texts(self, record: Record, topic: str) -> bool:
-        fields = [field for field in (record.key, record.value) if field is not None]
-        if record.headers:
-            fields += header_fields(record)
-        missing = [text for text in self.texts if not any(map(text.occurs_in, fields))]
+        missing = [text for text in self.texts if not text.occurs_in(record.value or b"")]
+        if missing:
+            fields = [record.key or b"", *header_fields(record)] if record.headers else [record.key or b""]
+            missing = [text for text in missing if not any(map(text.occurs_in, fields))]
         if not missing or self.decoder is None:
             return not missing
         undecided = None
@@ -193,7 +230,7 @@ class RecordFilter(NamedTuple):
         return False
 
     def positions(self, records: bytes) -> Iterator[int] | None:
-        """Return the ascending byte positions of possible matches in a batch.
+        """Return the ascending byte positions of possible matches in the decompressed records of batches.
 
         Only the records at these positions can match.
 

@@ -54,8 +54,8 @@ class LastRecords:
     def take(self, chunk: FetchedChunk) -> bool:
         """Process fetched batches, and return whether they should be printed.
 
-        Batches fetched only to count records are not printed. Of the first printed batch, records before the last N are
-        skipped.
+        Batches fetched to count records are not printed, except with N = 1. Of the first printed batch, records before
+        the last N are skipped.
         """
         partition = chunk.topic_partition
         window = self._windows.get(partition)
@@ -69,6 +69,11 @@ class LastRecords:
                 batch.start = max(batch.head.base_offset, window.first)
                 batch.end = min(batch.end, window.end)
                 window.batches.append((batch.start, batch.count))
+                # A longer range is fetched again even if it is complete, to keep the order of the partitions.
+                if window.size == 1 and batch.count:
+                    del self._windows[partition]
+                    chunk.start = batch.offset_at(batch.count - 1)
+                    return True
         return False
 
     def advance(self, fetcher: Fetcher, moved: Iterable[TopicPartition]) -> None:

@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from typing import NamedTuple
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk, Source
 from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.records.ranges.merge import ROUND_BYTES, Match, Merge
 from kcli.records.ranges.offset_range import OffsetRange
@@ -26,8 +27,9 @@ class FoundRecord(NamedTuple):
 class MatchSearch:
     """Finds the first or, `backwards`, the last matches in ranges of one topic, in the order of their timestamps.
 
-    limit     the number of matches that are needed
-    matching  returns the matching records of a batch
+    limit              the number of matches that are needed
+    matching           returns the matching records of a batch
+    matching_of_chunk  returns those of a chunk, or None to leave its batches to `matching`
     """
 
     def __init__(
@@ -38,10 +40,12 @@ class MatchSearch:
         matching: Callable[[FetchedBatch], Sequence[Record]],
         *,
         backwards: bool,
+        matching_of_chunk: Callable[[FetchedChunk], Sequence[Record] | None] = lambda chunk: None,
     ) -> None:
         self._source = source
         self._needed = limit
         self._matching = matching
+        self._matching_of_chunk = matching_of_chunk
         self._backwards = backwards
         self._not_read_to_end = {part.topic_partition: part for part in ranges if part.length}
         self.merge = Merge[FoundRecord](ranges, limit, backwards=backwards)
@@ -73,8 +77,13 @@ class MatchSearch:
         reader = self._source.read(pieces)
         due_s = time.monotonic() + PAUSE_INTERVAL_S
         while unfinished:
-            for batch in reader.poll(1000 * PAUSE_INTERVAL_S):
-                unfinished[batch.topic_partition].add(batch, self._matching(batch))
+            for chunk in reader.poll_chunks(1000 * PAUSE_INTERVAL_S):
+                piece = unfinished[chunk.topic_partition]
+                if (matching := self._matching_of_chunk(chunk)) is not None:
+                    piece.add(chunk, matching)
+                else:
+                    for batch in chunk.batches():
+                        piece.add(batch, self._matching(batch))
             for partition in reader.just_finished:
                 unfinished.pop(partition).hand_over(self.merge)
             if time.monotonic() >= due_s:
@@ -97,14 +106,18 @@ class _Piece:
         self._reached_ms: int | None = None
         self.size = 0
 
-    def add(self, batch: FetchedBatch, matching: Sequence[Record]) -> None:
-        self.size += batch.head.size * batch.count // batch.head.count
+    def add(self, source: Source, matching: Sequence[Record]) -> None:
+        if source.is_whole:
+            self.size += source.size
+        else:
+            self.size += sum(batch.size * batch.count // batch.head.count for batch in source.batches())
         if not self._backwards:
             matching = matching[: self._needed - len(self.matches)]
-            self._reached_ms = batch.head.max_timestamp if batch.is_whole else batch.records()[-1].timestamp
+            last = source.batch_with(source.end)
+            self._reached_ms = last.head.max_timestamp if last.is_whole else last.records()[-1].timestamp
         elif self._reached_ms is None:
-            self._reached_ms = batch.records()[0].timestamp
-        self.matches.extend(FoundRecord(batch.partition, batch.head.has_append_time, record) for record in matching)
+            self._reached_ms = next(source.batches()).records()[0].timestamp
+        self.matches.extend(FoundRecord(source.partition, source.has_append_time, record) for record in matching)
 
     def hand_over(self, merge: Merge[FoundRecord]) -> None:
         covered, reached_ms = self._covered()

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Mapping
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher, OffsetOutOfRange
 from kcli.client.consumer.truncation import NO_EPOCH, LogPosition
 from kcli.client.model import TopicPartition
@@ -28,7 +29,7 @@ def without_waiting(config: FetchConfig) -> FetchConfig:
 
 
 class RangeReader:
-    """Reads the record batches of offset ranges. Iterate over it, or call `poll` until `is_finished`.
+    """Reads the record batches of offset ranges. Iterate over it, or poll it until `is_finished`.
 
     A batch's `start` and `end` are clipped to its range. Transaction markers and batches without records are omitted;
     with read_committed, aborted records too.
@@ -127,6 +128,10 @@ class RangeReader:
 
         Raises Failure if a partition cannot be read or, unless following, nothing arrives for default.api.timeout.ms.
         """
+        return [batch for chunk in self.poll_chunks(timeout_ms) for batch in chunk.batches()]
+
+    def poll_chunks(self, timeout_ms: float = FOREVER_MS) -> list[FetchedChunk]:
+        """Like `poll`, but return the batches grouped in chunks, which is faster for small batches."""
         network = self._network
         start_ms = self._network.now_ms()
         self.just_finished = []
@@ -134,14 +139,14 @@ class RangeReader:
             network.poll(min(timeout_ms, self._paused_until_ms - start_ms))
             return []
         try:
-            fetched, _ = self._fetcher.poll(min(timeout_ms, self._leaderless.check(), self._timeout_ms))
+            fetched, _ = self._fetcher.poll_chunks(min(timeout_ms, self._leaderless.check(), self._timeout_ms))
         except OffsetOutOfRange as failure:
             self._skip_deleted(failure)
             fetched = []
         self._notice_missing_topics()
-        batches = [batch for batch in fetched if self._cut(batch)]
-        size = sum(batch.head.size for batch in batches)
-        self._records += sum(batch.count for batch in batches)
+        chunks = [chunk for chunk in fetched if self._cut(chunk)]
+        size = sum(chunk.size for chunk in chunks)
+        self._records += sum(chunk.count for chunk in chunks)
         self._bytes += size
         if self._rate is not None:
             self._paused_until_ms = start_ms + 1000 * size / self._rate
@@ -150,17 +155,18 @@ class RangeReader:
             self._leaderless.raise_if_unread()
             names = few_of([str(partition) for partition in self._unfinished])
             raise Unreachable(f"No records of {names} have arrived for {in_seconds(self._timeout_ms / 1000)}.")
-        return batches
+        return chunks
 
     def idle_wait_ms(self, deadline_ms: float) -> float:
         """See `Fetcher.idle_wait_ms`."""
         return self._fetcher.idle_wait_ms(deadline_ms)
 
-    def _cut(self, batch: FetchedBatch) -> bool:
-        """Clip a batch to its range, and return whether any records remain."""
+    def _cut(self, chunk: FetchedChunk) -> bool:
+        """Clip a chunk to its range, and return whether any records remain."""
         if not self._follow:
-            batch.end = min(batch.end, self._ranges[batch.topic_partition].end)
-        return batch.head.base_offset < batch.end and batch.count > 0
+            chunk.end = min(chunk.end, self._ranges[chunk.topic_partition].end)
+        chunk.drop_empty_batches()
+        return bool(chunk.batch_data)
 
     def _advance(self) -> bool:
         """Copy the fetcher's positions, and finish the ranges that are fully read.

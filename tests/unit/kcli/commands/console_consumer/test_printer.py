@@ -2,12 +2,10 @@
 
 from itertools import count
 from random import Random
-from types import SimpleNamespace
 
 import pytest
 
-from kcli.client.consumer.fetch_request import FetchedPartition
-from kcli.client.consumer.fetched_chunks import CHUNK_BYTES, BatchRules, ChunkSplitter
+from kcli.client.consumer.fetched_chunks import CHUNK_BYTES
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.commands.console_consumer.group_printer import GroupPrinter
 from kcli.commands.console_consumer.printer import MIN_RECORDS_FOR_COMPILED_READER, Printer
@@ -19,19 +17,10 @@ from kcli.records.render.record_template import Template
 from kcli_protocol.records import body, build, fast_reader
 from kcli_protocol.records.batch import HEADER_SIZE, NONE, ZSTD, Record, header
 from kcli_protocol.records.control import EndTxn, batch_of
+from tests.support.running.printers import ALL, FullOutput, chunks_of, member, single_batches
 
-ALL = 1 << 40
 EVERY_FIELD = {f"print.{name}": "true" for name in ("timestamp", "partition", "offset", "headers", "key")}
 FORMATTERS = [Text({}), Text(EVERY_FIELD), Json(), Template(r"%o %T %k %h %s\n")]
-
-
-def chunks_of(batches, start=0, aborted=(), corrupt=None, partition=0):
-    fetched = FetchedPartition("t", partition, 0, -1, -1, 0, tuple(aborted), memoryview(b"".join(batches)))
-    return ChunkSplitter(fetched, start, BatchRules(committed=True, check_crcs=True, corrupt=corrupt)).split()
-
-
-def single_batches(values):
-    return [build.build([Record(0, 5, None, value)], base_offset=offset) for offset, value in enumerate(values)]
 
 
 def busy(printer):
@@ -126,31 +115,6 @@ def test_batches_that_are_too_large_together_are_decompressed_one_by_one(capfdbi
     printer.print_chunk(chunk)
     printer.finish()
     assert capfdbinary.readouterr().out == b"%d " % len(value) * 2
-
-
-class FullOutput:
-    """An output that accepts `room` bytes, and then raises BrokenPipeError."""
-
-    in_flight_bytes = 0
-
-    def __init__(self, room):
-        self.room = room
-
-    def write(self, data, timeout_ms):
-        if not self.room:
-            raise BrokenPipeError
-        size = min(self.room, len(data))
-        self.room -= size
-        return size
-
-
-def member(read_offsets, keep_membership=None):
-    return SimpleNamespace(
-        mark_read=read_offsets.update,
-        has_left=False,
-        keep_membership=keep_membership,
-        with_heartbeats=lambda items, prepare: items,
-    )
 
 
 def group_printer(formatter, limit, room, read_offsets):
