@@ -4,6 +4,7 @@ Kafka's tools ignore them, and so does kcli. They are not added to the list, sin
 mean something else is never ignored, because without it the command could apply to all groups, topics or principals.
 """
 
+import re
 from collections.abc import Sequence
 
 import click
@@ -34,6 +35,18 @@ def is_further_address(word: str, previous: str) -> bool:
     )
 
 
+def may_select_partitions(command: DeclaredCommand, given: GivenOptions, word: str) -> bool:
+    """Whether a change may mean a word such as orders:1025 as a partition, and would be wider without it."""
+    action = given.action(command.actions)
+    options = ("dry-run", "topic")
+    if not all(command.option(f"--{name}") and (not action or command.takes_option(action, name)) for name in options):
+        return False
+    topic, _, partition = word.partition(":")
+    known_parts = {str(part) for _, value in given.typed for address in _addresses(value) for part in address or ()}
+    is_like_topic = re.fullmatch(r"[\w.-]+", topic) and not re.fullmatch(r"localhost|[0-9.]+", topic)
+    return bool(is_like_topic) and partition.isdigit() and known_parts.isdisjoint((topic, partition))
+
+
 def may_be_names(command: DeclaredCommand, given: GivenOptions, other_words: int) -> bool:
     """Whether a line with that many other plain words still takes a name that may look like an address."""
     if arguments := [param for param in command.params if isinstance(param, click.Argument)]:
@@ -51,4 +64,4 @@ def may_be_names(command: DeclaredCommand, given: GivenOptions, other_words: int
 
 
 def _addresses(text: str) -> Sequence[tuple[str, int] | None]:
-    return [parse_address(entry) for entry in text.strip(",").split(",")]
+    return [parse_address(entry) for entry in text.split(",") if entry]

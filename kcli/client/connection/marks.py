@@ -72,9 +72,12 @@ def _is_of_cluster(mark: Mark, cluster_id: str | None, addresses: Collection[Add
 
 def _one_spelling(address: Address) -> Address:
     """Return the same value for all spellings of an address. Names are not resolved: clusters may share a gateway."""
-    import ipaddress  # only a mark without a cluster id needs it
+    import ipaddress  # only a mark without a cluster id needs these
+    import socket
 
     host = address[0].lower().removesuffix(".").partition("%")[0]
+    with suppress(OSError, ValueError):  # not an IPv4 address, which may be as short as 127.1
+        host = socket.inet_ntoa(socket.inet_aton(host))
     with suppress(ValueError):  # a host name
         number = ipaddress.ip_address(host)
         number = getattr(number, "ipv4_mapped", None) or number

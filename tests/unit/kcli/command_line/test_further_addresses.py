@@ -52,7 +52,7 @@ def test_a_further_address_is_ignored_with_a_warning(line):
     assert_ignored(line, "b:9092")
 
 
-@pytest.mark.parametrize("words", ["b:443 c:443", "b:1024, c:2181", ",SSL://b:9092,::1:9092", ":9093"])
+@pytest.mark.parametrize("words", ["b:443 c:443", "b:1024, c:2181", ",SSL://b:9092,::1:9092", ":9093", ", b:9093"])
 def test_further_addresses_may_have_any_spelling(words):
     assert_ignored("topics --list --bootstrap-server a:443 _", words)
 
@@ -76,6 +76,32 @@ def test_further_addresses_may_have_any_spelling(words):
 def test_a_name_may_look_like_an_address(line):
     parsed = parse(line)
     assert ("web:8080" in str(parsed.values), parsed.err) == (True, "")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "groups reset billing -b a:9092 orders:1025 --to latest",
+        "consumer-groups --reset-offsets --group billing -b a:9092 orders:1025 --to-latest --yes",
+        "leader-election preferred -b a:9092 orders:1025",
+    ],
+)
+def test_a_change_in_a_short_form_does_not_drop_what_may_be_its_partition(line):
+    parsed = parse(line)
+    assert (parsed.command, parsed.err.splitlines()[0]) == (None, "'orders:1025' is not a valid argument here")
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ("groups reset billing -b a:9092 _ --to latest", "a:9093 b:9092 localhost:9093 10.0.0.2:9093 b:9093,c:9094"),
+        ("leader-election --bootstrap-server a:9092 _ --election-type preferred --all-topic-partitions", "b:9093"),
+        ("topics list -b a:9092 _", "b:9093"),
+        ("context set prod -b a:9092 _", "b:9093"),
+    ],
+)
+def test_another_host_and_port_are_ignored_where_they_cannot_widen_a_change(line, words):
+    assert_ignored(line, words)
 
 
 @pytest.mark.parametrize("word", ["orders:1", "orders:1023", "b:9092,orders", "metric.reporters=b:9092", "b:65536"])
