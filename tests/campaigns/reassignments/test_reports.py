@@ -240,6 +240,13 @@ def test_apply_names_the_leaders_that_it_cannot_elect_and_its_advice_elects_them
     )
 
 
+def test_apply_elects_no_replica_that_leads_already(story, ann):
+    story.topic("a", (0, 1))
+    story.cluster.topics["a"][0].leader = 1
+    ann(f"apply PLAN {APPLY}", a=[(1, 0)])
+    assert story.sent("elect_leaders") == []
+
+
 def test_apply_without_elections_does_not_miss_a_leader(story, ann):
     story.topic("a", (0, 1))
     story.cluster.kill_broker(1)

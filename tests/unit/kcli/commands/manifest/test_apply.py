@@ -285,6 +285,12 @@ def test_a_resumed_run_leaves_no_throttle_whenever_its_last_moves_end(growing, t
         assert (resumed.manifest(*GROW, "--yes")[2], has_throttles(resumed)) == (0, False), polls
 
 
+def test_a_resumed_run_clears_the_throttles_of_ended_moves_even_if_it_then_fails(place, tmp_path_factory):
+    killed = killed_while_moving(place, tmp_path_factory, APPLY)
+    killed.script("finish\nrefuse 31 create_acls")
+    assert (killed.data(*APPLY)["outcome"], has_throttles(killed)) == ("stopped", False)
+
+
 def throttles(place):
     configs = {
         owner: {name: values[name] for name in values if "throttle" in name}

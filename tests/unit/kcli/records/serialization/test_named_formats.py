@@ -213,6 +213,11 @@ def test_the_named_schema_reads_an_avro_record_that_shares_only_its_short_name(o
     assert (values, decoder.problems()) == ([shown] * 2, [])
 
 
+def test_the_writers_union_is_no_namesake_of_the_named_record():
+    decoder = by_subject(subject_with(["null", DAY_KEY], ORDER_KEY))
+    assert decoder.value(framing.prefix(1) + b"\2\2").value == DAY
+
+
 def test_an_avro_version_with_a_new_namespace_does_not_exchange_its_fields():
     old = record("bank.v1.Transfer", payer="string", payee="string")
     decoder = by_subject(subject_with(old, record("bank.v2.Transfer", payee="string", payer="string")))
