@@ -124,6 +124,23 @@ def test_leaderless_partition_is_reported_after_the_timeout() -> None:
             offsets_read(source, ranges)
 
 
+def test_a_lookup_without_a_response_fails_after_the_timeout() -> None:
+    with (
+        LogCluster({"t": 1}) as cluster,
+        opened(cluster, default_api_timeout_ms="200", request_timeout_ms="3600000") as source,
+    ):
+        cluster.nodes[0].send = lambda name, peer, frame: name == "ListOffsets" or peer.sendall(frame)
+        with pytest.raises(Failure, match="t-0 could not be read: the request for their start offsets timed out"):
+            source.resolve(source.partitions(["t"]))
+
+
+def test_the_timeout_for_a_missing_leader_does_not_limit_other_lookups(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("kcli.records.ranges.source.LEADER_TIMEOUT_MS", 0)
+    with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
+        filled(cluster)
+        assert source.resolve(source.partitions(["t"])) == [OffsetRange("t", 0, 0, 50)]
+
+
 def test_missing_topics_and_partitions_are_reported_with_hints() -> None:
     with LogCluster({"orders": 2}) as cluster, opened(cluster) as source:
         with pytest.raises(UnknownTopic) as missing:
