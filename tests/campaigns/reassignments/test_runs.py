@@ -157,6 +157,17 @@ def test_abort_on_option_ignores_partitions_under_replicated_before_the_reassign
     assert story.replicas("t") == [(0,)]
 
 
+def test_a_run_that_aborts_leaves_its_elections_to_the_next_one(story):
+    story.topic("t", (0, 2), (0,))
+    story.topic("other", (0, 3))
+    story.cluster.kill_broker(2)
+    story.ann.apply(plan(t=[(2, 0), (1,)]), options(1, abort_on="under-replicated"))
+    story.play(5, story.ann)
+    story.cluster.kill_broker(3)
+    assert story.finish(story.ann).data["underReplicated"] == [{"topic": "other", "partition": 0}]
+    assert (story.replicas("t"), "were not changed" in "\n".join(story.ann.output)) == ([(2, 0), (0,)], False)
+
+
 def test_one_broker_with_stale_metadata_fails_no_move(story):
     story.topic("t", (1,), megabytes=10)
     story.cluster.freeze_metadata(0)
