@@ -77,6 +77,17 @@ def loss_warnings(run):
     return [notice for notice in run.notices if "wrong leader epoch" in notice]
 
 
+def signal_after(seconds):
+    clock = asyncio.get_running_loop().time
+    end_s = clock() + seconds
+
+    def check(_):
+        if clock() >= end_s:
+            raise Stopped(signal.SIGTERM)
+
+    return check
+
+
 async def test_a_commit_has_the_epoch_of_the_last_printed_record():
     cluster = await EpochCluster().start_with_two_epochs()
     first = await cluster.consume(CLASSIC, "t", max_records=10)
@@ -192,20 +203,38 @@ async def test_a_member_that_goes_back_after_a_truncation_commits_the_epoch_that
     assert await cluster.committed() == (10, 0)
 
 
+async def test_a_partition_that_stays_after_all_keeps_its_epoch(tmp_path):
+    """The second member leaves before the first has been able to commit, and to hand over one of its partitions."""
+    cluster = await EpochCluster().start()
+    configs = MANNERS[-1] | RARE_COMMITS
+    with cluster.faults(tmp_path) as add_fault:
+        fault = add_fault("OffsetCommit", error="COORDINATOR_LOAD_IN_PROGRESS", times=35)
+        first, second = await asyncio.gather(
+            cluster.consume(configs, "t", "u", timeout_ms=12_000),
+            after(2, cluster.consume(configs, "t", "u", ending=signal_after(4))),
+        )
+        assert (len(first.lines), second.lines, fault.fired) == (20, [], 35)
+    assert [await cluster.committed(partition) for partition in cluster.topics.logs] == [(10, 0), (10, 0)]
+
+
+async def test_a_member_that_meets_a_corrupt_batch_commits_the_epoch_of_the_records_before_it(tmp_path):
+    cluster = await EpochCluster().start()
+    with cluster.faults(tmp_path) as add_fault:
+        member = asyncio.ensure_future(cluster.consume(RARE_COMMITS, "t"))
+        await asyncio.sleep(2)
+        add_fault("Fetch", corrupt=True)
+        await after(1, cluster.topics.append(T0, 5))
+        assert (await member).exit_code == 1
+    assert await cluster.committed() == (10, 0)
+
+
 async def test_the_offset_of_a_deleted_topic_does_not_reach_its_successor():
     """The member's output is blocked meanwhile. Its metadata has the new topic before it commits."""
     cluster = await EpochCluster().start()
     await cluster.topics.append(T0, 400)
     await cluster.consume(CLASSIC, "t", max_records=1)
     recreation = asyncio.ensure_future(after(2, cluster.topics.recreate("t")))
-    clock = asyncio.get_running_loop().time
-    end_s = clock() + 5
-
-    def signal_later(_):
-        if clock() >= end_s:
-            raise Stopped(signal.SIGTERM)
-
-    run = await cluster.consume(RARE_COMMITS, "u", "t", ending=signal_later)
+    run = await cluster.consume(RARE_COMMITS, "u", "t", ending=signal_after(5))
     await recreation
     assert 0 < len(run.lines) < 400
     assert await cluster.committed() == (-1, -1)
