@@ -98,6 +98,15 @@ async def test_a_member_that_does_not_commit_ignores_pending_offsets():
     assert (run.exit_code, run.lines) == (0, cluster.log("t"))
 
 
+async def test_a_member_explains_its_silence_even_if_its_last_rebalance_has_added_no_partition():
+    cluster = await Cluster().start()
+    await cluster.consume(MANNERS[-1], "t", "u", until_end=True)
+    run, _ = await asyncio.gather(
+        cluster.consume(MANNERS[-1], "t", "u", from_beginning=True), after(0.2, cluster.consume(MANNERS[-1], "t", "u"))
+    )
+    assert any(notice.startswith("Group g resumes from its committed offsets") for notice in run.notices)
+
+
 async def test_a_search_that_ends_early_lists_its_unread_partitions(tmp_path):
     cluster = await Cluster().start()
     interceptor = Interceptor(str(tmp_path), cluster.nodes[0].broker, None)

@@ -196,6 +196,17 @@ async def test_a_member_that_reaches_its_offset_again_after_a_truncation_commits
     assert await cluster.committed() == (15, cluster.epoch_at(14))
 
 
+async def test_a_failed_check_of_records_that_the_member_has_read_itself_is_repeated(tmp_path):
+    cluster = await EpochCluster().start()
+    await cluster.topics.append(T0, 5)
+    member = asyncio.ensure_future(cluster.consume({}, "t", timeout_ms=30_000, max_records=21))
+    await after(2, cluster.topics.lose_batches(T0))
+    with cluster.faults(tmp_path) as add_fault:
+        fault = add_fault("OffsetForLeaderEpoch", error="NOT_LEADER_OR_FOLLOWER", times=3)
+        await cluster.topics.append(T0, 6)
+        assert ((await member).lines[15:], fault.fired) == (cluster.log("t")[10:], 3)
+
+
 async def test_a_member_that_goes_back_after_a_truncation_commits_the_epoch_that_ends_there():
     cluster = await EpochCluster().start()
     await cluster.topics.append(T0, 5)

@@ -24,6 +24,7 @@ from kcli.client.consumer.group.effects import (
 )
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.group.member_metadata import MemberSubscription, encode_subscription
+from kcli.client.consumer.read_log import OffsetOrigin
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.api_versions import COMMIT_TOPIC_IDS, partitions_by_topic
 from kcli.client.pipeline.broker_connection import BrokerConnection
@@ -68,7 +69,7 @@ class _DelayedRequest(NamedTuple):
 
 
 def _can_commit_by_id(commit: CommitOffsets, connection: BrokerConnection) -> bool:
-    has_ids = all(tp in commit.origins and commit.origins[tp].topic_id != ZERO_UUID for tp in commit.offsets)
+    has_ids = all(commit.origins.get(tp, OffsetOrigin()).topic_id != ZERO_UUID for tp in commit.offsets)
     return has_ids and connection.version(ApiKey.OFFSET_COMMIT) >= COMMIT_TOPIC_IDS
 
 

@@ -5,6 +5,7 @@ from uuid import UUID
 
 import pytest
 
+from kcli.client.consumer.read_log import OffsetOrigin
 from kcli.client.consumer.truncation import EpochEnd, LogPosition, LogTruncated, is_truncated
 from kcli.client.model import TopicPartition
 from tests.support.fake_brokers.log_broker import LogCluster
@@ -36,6 +37,18 @@ def test_reading_continues_at_first_lost_offset_after_unclean_election() -> None
             "t-0 has lost its records from offset 20 on, possibly in an unclean leader election. "
             "Reading of t-0 continues at offset 20."
         ]
+
+
+def test_a_committed_offset_has_its_topic_id_and_awaits_its_check_before_any_fetch() -> None:
+    with LogCluster({"t": 1}, nodes=2) as cluster, reader(cluster) as consumer:
+        cluster.elect_unclean(T0, 0)
+        consumer.until_known()
+        fetcher = consumer.fetcher
+        fetcher.continue_at_commit(T0, 5, OffsetOrigin(epoch=0))
+        assert fetcher.read_log(T0).origin(5) == (consumer.network.topology.topics["t"].topic.id, 0)
+        assert fetcher.awaits_commit_check(T0)
+        fetcher.drop([T0])
+        assert not fetcher.awaits_commit_check(T0)
 
 
 def test_log_truncation_fails_with_auto_offset_reset_none() -> None:
