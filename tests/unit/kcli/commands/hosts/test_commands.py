@@ -2,6 +2,8 @@
 
 import pytest
 
+from kcli.commands.hosts.description_file import read_cluster
+from kcli.commands.hosts.voter_changes import wait_for_address
 from kcli.errors import Failure
 from kcli_protocol.errors import ErrorCode
 from tests.support.machines.memory_hosts import PROPERTIES, MemoryHosts
@@ -94,6 +96,13 @@ def test_the_advice_for_two_new_ports_does_not_stop_the_controllers(hosts):
     assert hosts("up --yes").endswith("\n! Restore the old port, and first change only controller_port.\nexit 1")
 
 
+def test_a_single_controller_can_get_both_new_ports_while_it_is_stopped(hosts):
+    hosts.edit("2, roles: [broker, controller]", "2")
+    hosts.edit("3, roles: [broker, controller]", "3")
+    hosts.edit("port: 909", "port: 919")
+    assert hosts("up --yes").endswith("repeat the command after: kcli hosts stop\nexit 1")
+
+
 def test_a_stopped_cluster_gets_a_new_port(hosts):
     hosts("stop --yes")
     hosts.edit("\nport: 9092", "\nport: 9192")
@@ -114,6 +123,12 @@ def test_no_further_controller_restarts_until_the_quorum_knows_a_new_port(hosts)
     hosts.edit("controller_port: 9093", "controller_port: 9193")
     assert "! The controllers have not learned the new address of node 2 after 0 s.\n" in hosts("up --yes --timeout 0")
     assert starts(hosts) == [1, 2, 1, 1]
+
+
+def test_a_quorum_that_does_not_respond_has_not_learned_an_address(hosts):
+    hosts.script("mute 1 2 3 4")
+    with pytest.raises(Failure, match="have not learned the new address of node 2"):
+        wait_for_address(read_cluster(str(hosts.inventory)).nodes, 2, ("host2", 9093), timeout_s=0)
 
 
 def test_a_new_controller_port_rolls_through_the_cluster(hosts):

@@ -1,5 +1,6 @@
 """Which hosts `kcli hosts run` selects, and what they get as their command."""
 
+import json
 import os
 import shlex
 
@@ -88,6 +89,15 @@ def test_other_options_reach_the_remote_command(run, words):
 )
 def test_options_of_kcli_and_of_the_command_can_be_combined(run, words, output):
     assert run(words) == (f"{output}\n", "", 0)
+
+
+def test_a_line_that_begins_with_another_option_has_only_options_of_kcli(run):
+    (host,) = json.loads(run("--json 'df -h' --file=other --yes")[0])["hosts"]
+    assert host["stdout"] == ["h9 runs df -h"]
+
+
+def test_a_command_is_required(run):
+    assert run("--host h1") == ("", "Missing argument 'COMMAND'.\nTry 'kcli hosts run --help'.\n", 1)
 
 
 def test_the_usage_line_has_the_options_before_the_command(run):
