@@ -7,7 +7,7 @@ whose original replica lags (`unfenced_broker`).
 On the KRaft releases, it then plays the maintenance guides (`maintenance_guides`), and on the newest one the table of
 states (`cluster_states`), whose drains need cordons.
 It uses a TLS listener of the oldest release, and wrong rules of --connect-to on the others (`bad_links`).
-Last, kcli, Java and librdkafka continue from one another's commits (`shared_groups`).
+Last, on the KRaft releases, kcli, Java and librdkafka continue from one another's commits (`shared_groups`).
 """
 
 import argparse

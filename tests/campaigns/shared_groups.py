@@ -1,4 +1,4 @@
-"""kcli, Java's consumer and librdkafka continue from one another's commits, on a release of Apache Kafka.
+"""kcli, Java's consumer and librdkafka continue from one another's commits, on a KRaft release of Apache Kafka.
 
 Only the newest release takes commits by topic id, so only there do kcli's commits have leader epochs.
 """
@@ -11,7 +11,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.printing import print_result
 from tests.support.apache_kafka import kafka
-from tests.support.apache_kafka.kafka_releases import ReleaseCluster
+from tests.support.apache_kafka.kafka_releases import ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import RunningKcli
 from tests.support.waiting import SLOW_STEP_S, until
 from tests.support.workloads.clients import create_topic, librdkafka_consumer, produce
@@ -134,6 +134,8 @@ class Campaign:
 
 
 def check_commits(version: str, directory: Path) -> None:
+    if version == ZOOKEEPER_RELEASE:  # there, the restart of the only broker begins no new leader epoch
+        return
     with ReleaseCluster(version, directory, brokers=1, properties={"group.initial.rebalance.delay.ms": "0"}) as cluster:
         campaign = Campaign(cluster, directory)
         campaign.take_turns()
