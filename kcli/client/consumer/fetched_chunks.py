@@ -127,7 +127,7 @@ class FetchedChunk:
         return list(chain.from_iterable(map(_read_timestamps, self.batch_data)))
 
     def drop_empty_batches(self) -> None:
-        """Remove the batches that have no records from `start` up to `end`. No batch may remain."""
+        """Remove the batches that have no records from `start` up to `end`, which may be all of them."""
         if self.is_whole and (0,) not in map(_read_count, self.batch_data):
             return
         in_range = takewhile(lambda batch: batch.head.base_offset < self.end, self.batches())
@@ -211,7 +211,7 @@ class FetchedChunk:
         return records
 
 
-Source = FetchedChunk | FetchedBatch
+Source = FetchedChunk | FetchedBatch  # what a reader takes records from
 
 
 class ChunkSplitter:

@@ -112,7 +112,7 @@ class RecordFilter(NamedTuple):
     headers      (name, value) pairs that the record must have
     decoder      None: only bytes are compared
     on_batch     is called with each batch before it is searched
-    on_chunk     is called likewise with each chunk, and returns False to have its batches searched individually
+    on_chunk     is called with each chunk and its candidates; it returns False to have the batches searched one by one
 
     `key_text_pattern` is `key_pattern` for characters instead of bytes, if it is not ASCII. Either may match.
     """
@@ -124,7 +124,7 @@ class RecordFilter(NamedTuple):
     decoder: Decoder | None = None
     key_text_pattern: re.Pattern[str] | None = None
     on_batch: Callable[[FetchedBatch], None] | None = None
-    on_chunk: Callable[[FetchedChunk], bool] | None = None
+    on_chunk: Callable[[FetchedChunk, Sequence[FastRecord]], bool] | None = None
 
     @property
     def selects_all(self) -> bool:
@@ -155,7 +155,7 @@ class RecordFilter(NamedTuple):
         if self.selects_all:
             return chunk.records() if is_long_run else None
         candidates = chunk.records_at(self.positions, is_long_run=is_long_run)
-        if candidates is None or (self.on_chunk and not self.on_chunk(chunk)):
+        if candidates is None or (self.on_chunk and not self.on_chunk(chunk, candidates)):
             return None
         return candidates
 

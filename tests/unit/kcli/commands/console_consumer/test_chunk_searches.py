@@ -2,6 +2,7 @@
 
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import count
 from random import Random
 
 import pytest
@@ -220,3 +221,30 @@ def test_a_search_by_chunks_samples_binary_values_that_come_late():
         batches = [build.build([Record(0, 5, None, value)] * 50, base_offset=offset) for offset in (0, 50)]
         printer.print_chunk(*chunks_of(batches))
         assert bool(search.binary_notes()) == has_note
+
+
+@pytest.mark.parametrize(("revoked", "text", "position"), [(("t", 1), b"m0\nm1\nm2\n", 3), (T0, b"ma\nmb\n", None)])
+def test_a_search_that_the_limit_has_cut_continues_if_queued_matches_of_another_partition_are_revoked(
+    revoked, text, position
+):
+    class RevokingOutput(FullOutput):
+        """The first write accepts nothing, and lasts until the next heartbeat."""
+
+        is_stalled = True
+
+        def write(self, data, timeout_ms):
+            return 0 if self.is_stalled else super().write(data, timeout_ms)
+
+    def rebalance():
+        out.is_stalled = False
+        printer.revoked([revoked])
+
+    out = RevokingOutput(ALL)
+    read_offsets = {}
+    search = record_filter(texts=["m"])
+    printer = GroupPrinter(Text({}), search, 3, skip=False, out=out, check=lambda: None, now_ms=count(step=60).__next__)
+    printer.member = member(read_offsets, keep_membership=rebalance)
+    printer.print_chunk(*chunks_of(single_batches([b"ma", b"mb"]), partition=1))
+    printer.print_chunk(*chunks_of(single_batches([b"m0", b"m1", b"m2", b"m3"])))
+    printer.write()
+    assert (out.text, read_offsets.get(T0)) == (text, position)
