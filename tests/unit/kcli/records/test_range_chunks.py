@@ -10,17 +10,20 @@ from kcli.commands.copy.packing import pack
 from kcli.commands.copy.plan import Route
 from kcli.commands.sql.record_columns import RecordColumns
 from kcli.records.consoles.schema_census import SchemaCensus
+from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges.matches import MatchSearch
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.registry import RegistryUnreachable
 from kcli.records.render.console import Text
 from kcli.records.search import Search
 from kcli.records.serialization.decoder import RecordDecoder
-from kcli_protocol.records.batch import header
+from kcli_protocol.records.batch import Record, header
+from kcli_protocol.records.build import build
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.open_ranges import opened
+from tests.support.running.printers import chunks_of, single_batches
 from tests.support.sample_data.memory_schemas import MemorySchemas
-from tests.support.sample_data.searched_logs import CONDITIONS, RandomLog
+from tests.support.sample_data.searched_logs import AVRO_42, CONDITIONS, RandomLog
 from tests.support.thorough import seeds
 
 
@@ -99,3 +102,22 @@ def test_a_search_from_either_end_reads_and_finds_the_same(seed):
             rounds = [(matches, search.merge.reached_ms()) for matches in search.rounds() if matches is not None]
             results.append((rounds, printer.searched.summary(0, Coverage(), is_limited=False)))
     assert results[0] == results[1]
+
+
+def test_a_copy_ends_in_each_partition_before_the_records_that_follow_an_undecided_one():
+    search = Search(record_filter(texts=["42"]), decoder(is_down=True), is_strict=True)
+    batches = single_batches([b"42", b"7", AVRO_42, b"42"])
+    result = pack(
+        [*chunks_of(batches), *chunks_of(batches, 1, partition=1)], {"t": Route("t", "copy", 2, 2)}, search.filter
+    )
+    counts = {target: [batch.count for batch in packed] for target, packed in result.batches.items()}
+    assert (counts, result.ends) == ({("copy", 0): [1]}, {("t", 0): 2, ("t", 1): 1})
+
+
+def test_a_forward_search_has_reached_the_latest_timestamp_of_its_last_whole_batch():
+    with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
+        for _ in range(2):
+            cluster.logs["t", 0].append(build([Record(0, time_ms, None, b"") for time_ms in (9, 5)]))
+        search = MatchSearch(source, [OffsetRange("t", 0, 0, 4)], 1, lambda batch: [], backwards=False)
+        next(matches for matches in search.rounds() if matches is not None)
+    assert search.merge.reached_ms() == 9

@@ -23,7 +23,7 @@ from kcli_protocol.records import build
 from kcli_protocol.records.batch import Record
 from tests.support.running.printers import ALL, FullOutput, chunks_of, member, single_batches
 from tests.support.sample_data.memory_schemas import MemorySchemas
-from tests.support.sample_data.searched_logs import CONDITIONS, RandomLog
+from tests.support.sample_data.searched_logs import AVRO_42, CONDITIONS, RandomLog
 from tests.support.thorough import seeds
 
 T0 = ("t", 0)
@@ -194,9 +194,13 @@ def test_skipped_records_count_once_if_they_are_read_again_in_other_chunks():
     assert skipped.count == 6
 
 
-def test_the_summary_has_the_period_of_all_batches_of_a_chunk():
+@pytest.mark.parametrize("attributes", [{}, {"timestamp_type": 1}, {"delete_horizon_ms": 1 << 40}], ids=str)
+def test_the_summary_has_the_period_of_all_batches_of_a_chunk(attributes):
     times_ms = [5000, 2000, -1, 9000, 3000]
-    batches = [build.build([Record(0, time, None, b"")], base_offset=offset) for offset, time in enumerate(times_ms)]
+    batches = [
+        build.build([Record(0, time, None, b"")], base_offset=offset, **attributes)
+        for offset, time in enumerate(times_ms)
+    ]
     printer = Printer(Text({}), record_filter(texts=["match"]), ALL, skip=False)
     printer.print_chunk(*chunks_of(batches))
     assert "from 1970-01-01T00:00:02Z to 1970-01-01T00:00:09Z" in printer.searched.summary(
@@ -248,3 +252,22 @@ def test_a_search_that_the_limit_has_cut_continues_if_queued_matches_of_another_
     printer.print_chunk(*chunks_of(single_batches([b"m0", b"m1", b"m2", b"m3"])))
     printer.write()
     assert (out.text, read_offsets.get(T0)) == (text, position)
+
+
+def test_a_member_stops_waiting_for_the_registry_when_the_partition_is_revoked():
+    waits = []
+
+    def lose_partition(undecided, is_needed):
+        printer.revoked([T0])
+        waits.append(is_needed())
+        schemas.failure = None
+        undecided.retry()
+
+    schemas = MemorySchemas()
+    schemas.add("t-value", '"int"')
+    schemas.failure = RegistryUnreachable("It is down")
+    search = Search(record_filter(texts=["42"]), RecordDecoder(lambda: schemas), is_strict=True)
+    printer, read_offsets = group_printer(OFFSETS, search.filter, FullOutput(ALL), wait_for_registry=lose_partition)
+    printer.print_chunk(*chunks_of(single_batches([b"42", AVRO_42, b"42"])))
+    printer.write()
+    assert (waits, read_offsets, searched_count(printer)) == ([False], {T0: 1}, 1)
