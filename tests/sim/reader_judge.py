@@ -116,13 +116,19 @@ class Judge:
         }
 
     def _skipped_with_warning(self, partition: TopicPartition) -> set[int]:
-        """A warning does not cover the records that a later truncation puts at its offsets."""
+        """A warning does not cover the records that a later truncation puts at its offsets.
+
+        The exception is a truncation at its first offset, after which a member would only repeat the same words.
+        """
         return {
             offset
             for warning in self.warnings
             if warning.partition == partition
             for offset in warning.offsets
-            if all(offset < lost.start for lost in self._losses(partition, first=warning.truncation_count))
+            if all(
+                offset < lost.start or lost.start == warning.offsets.start
+                for lost in self._losses(partition, first=warning.truncation_count)
+            )
         }
 
     def _losses(self, partition: TopicPartition, first: int = 0) -> list[range]:
