@@ -67,6 +67,10 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
         local = stack.enter_context(open_stopped_cluster(cluster))
         source = _Source(clone.origin.context or connection.named, admin, ranges, schemas)
         comparison = Comparison(local, clone, selection, request, print_message)
+        # The schemas of a topic that was deleted locally stay away: after a reset, their ids may mean other schemas.
+        if schemas is not None and (dropped := clone.topics.keys() - comparison.topics.keys()):
+            schemas.discard_unsaved()
+            schemas.fetch_subjects(name for name in selection.topics if name not in dropped)
         return _Run(cluster, local, source, request, bar).execute(clone, comparison, selection.groups)
 
 

@@ -325,7 +325,7 @@ def test_a_reset_deletes_the_cloned_schemas_only_if_a_local_registry_reuses_thei
     assert kcli("reset", "--yes").code == 0
 
     if has_registry:
-        assert kcli("up").code == 0
+        assert (kcli("up").code, kcli("pull").code) == (0, 0)
         assert discovery.require_registry(connection).subjects() == []
         with pytest.raises(RegistryError):
             discovery.schema_source(connection).schema_by_id(source_id)
