@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
+from kcli.client.model.groups import STABLE
 from kcli.client.model.offsets import Place
 from kcli.groups.plan.lag import COMMIT_INTERVAL_MS
 from kcli.monitor.state import Poll
@@ -34,8 +35,9 @@ Positions = Mapping[str, Mapping[TopicPartition, Position]]  # by group
 def track_positions(previous: Positions, poll: Poll) -> Positions:
     """Return the positions after a poll.
 
-    Only groups with members get new positions, because many clusters have abandoned groups. A position then stays until
-    the group moves, so that neither a rebalance nor a silent broker resolves an alert.
+    Only topics that a member is assigned get new positions, because many clusters have abandoned groups and topics. A
+    position then stays until the group moves or drops the topic, so that neither a rebalance nor a silent broker
+    resolves an alert.
     """
     positions = {
         group: previous[group] for group in previous.keys() - poll.committed.keys() if poll.may_lack_group(group)
@@ -50,11 +52,15 @@ def track_positions(previous: Positions, poll: Poll) -> Positions:
 def _group_positions(
     group: str, previous: Mapping[TopicPartition, Position], poll: Poll
 ) -> Iterator[tuple[TopicPartition, Position]]:
+    described = poll.groups[group]
+    topics = {partition.topic for member in described.members for partition in member.assignment}
     for partition, committed in poll.committed[group].items():
+        if described.state == STABLE and topics and partition.topic not in topics:
+            continue
         old = previous.get(partition)
         if old and old.offset == committed.offset:
             yield partition, old._replace(is_stalled=poll.clock_ms - old.since_ms >= STALL_MS)
-        elif poll.groups[group].members and committed.offset < poll.ends.get(partition, 0):
+        elif partition.topic in topics and committed.offset < poll.ends.get(partition, 0):
             follows_stall = old is not None and old.is_stalled
             yield partition, Position(committed.offset, poll.clock_ms, is_stalled=False, follows_stall=follows_stall)
 

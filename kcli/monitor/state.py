@@ -97,12 +97,22 @@ class Poll(NamedTuple):
         return selection.combine_descriptions(self.topics, lambda _: (), self.moves or ())
 
     def under_replicated(self) -> dict[TopicPartition, Partition]:
-        """The partitions that `kcli topics describe` lists as under-replicated: a new replica may still be copying."""
-        alive = frozenset(self.alive)
+        """The partitions that lack a replica in their ISR, other than a new one that a live broker is still copying.
+
+        Kafka only compares counts, and so misses a failure once a new replica has caught up.
+        """
+        live = {broker.id for broker in self.cluster.brokers if not broker.fenced}
+        copying = {move.topic_partition: live.intersection(move.adding) for move in self.moves or ()}
+        incomplete = {
+            TopicPartition(topic.name, partition.id): partition
+            for topic in self.topics
+            for partition in topic.partitions
+            if len(partition.isr) < len(partition.replicas)
+        }
         return {
-            TopicPartition(description.topic.name, partition.id): partition
-            for description in self.descriptions()
-            for partition in selection.unhealthy_partitions(description, [selection.UNDER_REPLICATED], alive)
+            key: partition
+            for key, partition in incomplete.items()
+            if {*partition.replicas} - {*partition.isr} - copying.get(key, set()).difference(partition.offline)
         }
 
     def leaderless(self, name: str) -> frozenset[int]:

@@ -47,6 +47,8 @@ LAG, SYNC, LOST = Alert("lag", "g"), Alert("out of sync"), Alert("without leader
         (AlertRule("out of sync"), "broker 1 2\ntopic a -:12:1", {}),
         (AlertRule("out of sync"), MOVING, {}),
         (AlertRule("out of sync"), f"{MOVING}\ntopic a 1:132:1", {SYNC: "1 partition(s) with replicas out of sync"}),
+        (AlertRule("out of sync"), f"{MOVING}\ntopic a 1:132:13", {SYNC: "1 partition(s) with replicas out of sync"}),
+        (AlertRule("out of sync"), MOVING.replace("1 2 3", "1 2"), {SYNC: "1 partition(s) with replicas out of sync"}),
         (AlertRule("without leader"), "broker 1 2\ntopic a -:2:2", {LOST: "1 partition(s) without a leader"}),
         (AlertRule("without leader", 1), "broker 1 2\ntopic a -:2:2", {}),
         (AlertRule("no controller"), WELL, {}),

@@ -130,6 +130,22 @@ def test_a_group_that_is_abandoned_gets_no_further_stalls(monitor):
     assert monitor.behind(60) == {"g": 60}
 
 
+def test_a_topic_that_no_member_is_assigned_has_no_stall(monitor):
+    monitor.behind(
+        0, f"{UNEVEN}\ncommit g t 0 5\ntopic retired 1:1:1\nlog retired 0 0 5 {HOUR_AGO}\ncommit g retired 0 1"
+    )
+    assert monitor.behind(60) == {"g": 60}
+
+
+@pytest.mark.parametrize(("state", "seconds"), [("Stable", 60), ("Reconciling", 3600)])
+def test_a_stall_ends_once_the_group_has_settled_on_other_topics(monitor, state, seconds):
+    monitor.behind(0, UNEVEN)
+    monitor.behind(10)
+    monitor.world.members.clear()
+    changes = f"topic other 1:1:1\ngroup g Classic consumer {state}\nmember g m other:0"
+    assert monitor.behind(11, changes) == {"g": seconds}
+
+
 def test_a_wide_stalled_group_hides_no_other_and_the_reads_are_limited(monitor):
     monitor.behind(0, wide_group("wide", 150))
     monitor.behind(1, UNEVEN)
@@ -141,7 +157,7 @@ def test_a_wide_stalled_group_hides_no_other_and_the_reads_are_limited(monitor):
 
 def test_positions_at_markers_hide_no_stall_of_their_group(monitor):
     monitor.world.markers = {(f"wide-{index}", 1) for index in range(150)}
-    monitor.behind(0, f"{wide_group('wide', 150)}\nlog t 1 0 500 {MINUTE_AGO}\ncommit wide t 1 1")
+    monitor.behind(0, f"{wide_group('wide', 150)}\nmember wide n t:0,1\nlog t 1 0 500 {MINUTE_AGO}\ncommit wide t 1 1")
     monitor.behind(1, f"log t 0 0 5 {HOUR_AGO}\ncommit wide t 0 1")
     assert [monitor.behind(20), monitor.behind(21)] == [{"wide": 60}, {"wide": 3600}]
     monitor.behind(60)
