@@ -102,10 +102,11 @@ def are_moving(admin: Admin, topics: Collection[str]) -> bool:
 def clear_throttles(admin: Admin, topics: Collection[str]) -> None:
     """Remove the replication throttles that an earlier `apply` set for these topics.
 
-    Previous throttle values are restored. A throttle that a copy in progress uses stays.
+    Previous throttle values are restored. A throttle that a copy in progress uses stays, and is reported.
     """
     if topics:
         steps = [entry for entry in journal.recent_entries(admin.cluster_id()) if entry.of_manifest]
         own = [entry for entry in steps if any(target.topic in topics for target in entry.plan)]
-        for line in throttles.release_entries(admin, own).remaining:
+        cleared = throttles.release_entries(admin, own)
+        for line in (*cleared.remaining, *cleared.notes):
             print_message(line)

@@ -308,7 +308,8 @@ def test_a_resumed_run_clears_its_throttles_and_keeps_a_colleagues_and_a_permane
     move(killed, ("old", 0), (1, 2))
     lists = {"leader.replication.throttled.replicas": "0:1", "follower.replication.throttled.replicas": "0:2"}
     killed.world.configs["old"] = dict(lists)
-    assert killed.manifest(*GROW, "--yes")[2] == 0
+    _, error, code = killed.manifest(*GROW, "--yes")
+    assert (code, error.count("kcli reassign unthrottle --leftovers")) == (0, 1)
     shared = dict.fromkeys(RATES, "1000000")
     assert throttles(killed) == {"old": lists, "1": shared, "2": shared, "3": dict.fromkeys(RATES, "777")}
 
