@@ -21,6 +21,7 @@ from kcli_protocol.errors import Rejected
 from kcli_protocol.records import body, fast_reader
 from kcli_protocol.records.batch import (
     APPEND_TIME,
+    CODEC_MASK,
     CONTROL,
     CRC_FROM,
     HEADER_SIZE,
@@ -36,6 +37,8 @@ from kcli_protocol.records.fast_reader import FastRecord
 
 # A chunk ends with the batch that reaches this size, so that the next chunk can reuse the memory of its records.
 CHUNK_BYTES: Final = fast_reader.LIST_BYTES
+# Batches that are estimated to grow beyond this size together are large, and faster to search one at a time.
+MAX_BODIES_BYTES: Final = 1 << 20
 _IN_TRANSACTION: Final = CONTROL | TRANSACTIONAL
 # Length, magic, CRC, attributes, and the number of records.
 _read_fields: Final = struct.Struct(">8xi4xbIh34xi").unpack_from
@@ -156,7 +159,10 @@ class FetchedChunk:
     def bodies(self) -> Sequence[Buffer] | None:
         """Return the decompressed records of each batch, or None if the batches must be read individually."""
         try:
-            return fast_reader.bodies_of(self.batch_data)
+            bodies = fast_reader.bodies_of(self.batch_data)
+            first = next(bodies)
+            is_small = len(first) * (len(self.batch_data) - 1) <= MAX_BODIES_BYTES
+            return [first, *bodies] if is_small or not self.attributes & CODEC_MASK else None
         except Rejected:
             return None
 

@@ -7,7 +7,7 @@ Source: KIP-110 (zstd), KIP-390 (levels), the LZ4 frame format 1.6, snappy-java'
 """
 
 import struct
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from functools import cache
 from typing import Any
@@ -31,7 +31,9 @@ _LZ4_LEVEL = 9
 _ZSTD_LEVEL = 3
 # Records hardly ever contain these bytes. No byte repeats, so two occurrences cannot overlap.
 SEPARATOR = bytes.fromhex("c1f58e3b9d07e4a662d9b0fa")
-_MIN_JOINED_PARTS = 8  # fewer parts of a chunk are large, so copying them would cost more than the calls
+# With fewer or larger parts, copying them would cost more than the calls.
+_MIN_JOINED_PARTS = 8
+_SMALL_PART_BYTES = 4096
 
 _int = struct.Struct(">i")
 _word = struct.Struct("<I")
@@ -92,22 +94,23 @@ def decompress(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) ->
             _buffers.append(buffer)
 
 
-def decompress_all(codec: int, parts: Sequence[Buffer], limit: int) -> list[bytes]:
+def decompress_all(codec: int, parts: Sequence[Buffer], limit: int) -> Iterator[bytes]:
     """Decompress each part. Raises CorruptData, or TooLarge if the results exceed `limit` bytes together.
 
     Setting up LZ4 or zstd takes much longer than decompressing a few records. Both read a series of frames in one
-    call, so the parts are joined with a frame that contains SEPARATOR, at which the result is split.
+    call, so small parts are joined with a frame that contains SEPARATOR, at which the result is split. The first part
+    shows whether they are small.
     """
-    if codec in (LZ4, ZSTD) and len(parts) >= _MIN_JOINED_PARTS:
-        with suppress(Rejected):  # the loop below finds the cause
-            results = decompress(codec, _separator_frame(codec).join(parts), limit).split(SEPARATOR)
-            if len(results) == len(parts):
-                return results
-    results = []
-    for part in parts:
-        results.append(decompress(codec, part, limit))
-        limit -= len(results[-1])
-    return results
+    for index, part in enumerate(parts):
+        result = decompress(codec, part, limit)
+        limit -= len(result)
+        yield result
+        if index == 0 and codec in (LZ4, ZSTD) and len(parts) >= _MIN_JOINED_PARTS and len(result) < _SMALL_PART_BYTES:
+            with suppress(Rejected):  # the loop finds the cause
+                results = decompress(codec, _separator_frame(codec).join(parts[1:]), limit).split(SEPARATOR)
+                if len(results) == len(parts) - 1:
+                    yield from results
+                    return
 
 
 @cache

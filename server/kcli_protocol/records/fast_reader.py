@@ -91,14 +91,14 @@ def records_of_batches(batches: Sequence[Buffer], bodies: Sequence[Buffer] = ())
         return None
 
 
-def bodies_of(batches: Sequence[Buffer]) -> Sequence[Buffer]:
+def bodies_of(batches: Sequence[Buffer]) -> Iterator[Buffer]:
     """The uncompressed bytes after the header of each batch. All must have the same codec.
 
     Raises Rejected if one cannot be decompressed, or they are too large together.
     """
     bodies = [data[HEADER_SIZE:] for data in batches]
     codec = header(batches[0]).codec
-    return compression.decompress_all(codec, bodies, MAX_GROUP_BYTES) if codec else bodies
+    return compression.decompress_all(codec, bodies, MAX_GROUP_BYTES) if codec else iter(bodies)
 
 
 def _with_body(batch: Buffer, uncompressed: Buffer) -> bytes:

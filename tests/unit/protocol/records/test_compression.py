@@ -100,14 +100,15 @@ def test_only_the_default_lz4_level_uses_the_fast_compressor(level: int) -> None
 )
 def test_parts_are_decompressed_together_whatever_they_contain(codec: int, odd_one: bytes) -> None:
     parts = [odd_one, *(b"record %d" % number for number in range(20)), odd_one]
-    assert compression.decompress_all(codec, [compression.compress(codec, part) for part in parts], 1 << 20) == parts
+    compressed = [compression.compress(codec, part) for part in parts]
+    assert [*compression.decompress_all(codec, compressed, 1 << 20)] == parts
 
 
 @pytest.mark.parametrize("codec", [GZIP, SNAPPY, LZ4, ZSTD])
 def test_a_corrupt_part_or_too_much_data_fails_all_parts(codec: int) -> None:
     parts = [compression.compress(codec, b"ten bytes.")] * 20
-    assert len(compression.decompress_all(codec, parts, 200)) == 20
+    assert len([*compression.decompress_all(codec, parts, 200)]) == 20
     with pytest.raises(compression.TooLarge):
-        compression.decompress_all(codec, parts, 199)
+        list(compression.decompress_all(codec, parts, 199))
     with pytest.raises(compression.CorruptData):
-        compression.decompress_all(codec, [*parts, b"not compressed", *parts], 1 << 20)
+        list(compression.decompress_all(codec, [*parts, b"not compressed", *parts], 1 << 20))
