@@ -151,16 +151,26 @@ async def test_an_offset_that_auto_offset_reset_has_chosen_does_not_inherit_the_
     assert await cluster.committed() == (10, -1)
 
 
-@pytest.mark.parametrize(
-    "effect", [{"error": "UNKNOWN_SERVER_ERROR"}, {"error": "NOT_LEADER_OR_FOLLOWER"}, {"close_connection": True}]
-)
-async def test_a_failed_check_is_not_repeated_if_the_leader_serves_records(tmp_path, effect):
+FAILURES = [{"error": "UNKNOWN_SERVER_ERROR"}, {"error": "NOT_LEADER_OR_FOLLOWER"}, {"close_connection": True}]
+
+
+@pytest.mark.parametrize("effect", FAILURES)
+async def test_a_check_that_fails_once_still_shows_the_loss(tmp_path, effect):
+    cluster = await EpochCluster().start_with_two_epochs()
+    await cluster.commit(12, epoch=0)
+    with cluster.faults(tmp_path) as add_fault:
+        add_fault("OffsetForLeaderEpoch", times=1, **effect)
+        assert loss_warnings(await cluster.consume(CLASSIC, "t", until_end=True)) == [loss_warning(10, 12)]
+
+
+@pytest.mark.parametrize("effect", FAILURES)
+async def test_a_failed_check_is_repeated_only_once_if_the_leader_serves_records(tmp_path, effect):
     cluster = await EpochCluster().start_with_two_epochs()
     await cluster.commit(12, epoch=0)
     with cluster.faults(tmp_path) as add_fault:
         fault = add_fault("OffsetForLeaderEpoch", **effect)
         run = await cluster.consume(CLASSIC, "t", until_end=True)
-        assert (run.exit_code, run.lines, loss_warnings(run), fault.fired) == (0, cluster.log("t")[12:], [], 1)
+        assert (run.exit_code, run.lines, loss_warnings(run), fault.fired) == (0, cluster.log("t")[12:], [], 2)
 
 
 async def test_a_leader_that_was_not_ready_is_asked_again(tmp_path):

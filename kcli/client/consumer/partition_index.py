@@ -40,6 +40,7 @@ class PartitionState:
         "failed_check_epoch",
         "fetched_epoch",
         "has_had_records",
+        "has_repeated_check",
         "is_at_end",
         "is_in_range",
         "leader_epoch",
@@ -82,6 +83,7 @@ class PartitionState:
         # Like `leader_epoch`, but only according to a group's commit. It is dropped when a Fetch succeeds
         self.committed_epoch = NO_EPOCH
         self.failed_check_epoch = NO_EPOCH  # the epoch of a leader that has failed to check `committed_epoch`
+        self.has_repeated_check = False
         # For BY_DURATION: where to start if no record is new enough. It is looked up first, so that no record is missed
         self.end_before_lookup: int | None = None
 
