@@ -30,21 +30,32 @@ def is_further_address(word: str, previous: str) -> bool:
     """Whether a word consists of addresses that continue those of `previous`, with or without a comma between them."""
     known_ports = {address[1] for address in _addresses(previous) if address}
     return all(
-        address and address[0].lower() not in PRINCIPAL_TYPES and (address[1] >= MIN_PORT or address[1] in known_ports)
+        address and _may_be_host(address[0]) and (address[1] >= MIN_PORT or address[1] in known_ports)
         for address in _addresses(word)
     )
 
 
-def may_select_partitions(command: DeclaredCommand, given: GivenOptions, word: str) -> bool:
-    """Whether a change may mean a word such as orders:1025 as a partition, and would be wider without it."""
+def _may_be_host(name: str) -> bool:
+    return name.lower() not in PRINCIPAL_TYPES and not name.isdigit()  # 0:2000 is a partition and an offset
+
+
+def may_limit_change(command: DeclaredCommand, given: GivenOptions, word: str, *, is_kafka_syntax: bool) -> bool:
+    """Whether a change may mean the word as its partition or principal, like orders:1025, and be wider without it.
+
+    In Kafka's syntax, a change must spell out its partitions, but a removal of ACLs need not have a principal.
+    """
     action = given.action(command.actions)
-    options = ("dry-run", "topic")
-    if not all(command.option(f"--{name}") and (not action or command.takes_option(action, name)) for name in options):
+
+    def takes(name: str) -> bool:
+        return command.option(f"--{name}") is not None and (not action or command.takes_option(action, name))
+
+    lacks_principal = takes("allow-principal") and not any(name.endswith("-principal") for name in given.names())
+    if not (takes("dry-run") and (lacks_principal or (takes("topic") and not is_kafka_syntax))):
         return False
-    topic, _, partition = word.partition(":")
+    name, _, number = word.partition(":")
     known_parts = {str(part) for _, value in given.typed for address in _addresses(value) for part in address or ()}
-    is_like_topic = re.fullmatch(r"[\w.-]+", topic) and not re.fullmatch(r"localhost|[0-9.]+", topic)
-    return bool(is_like_topic) and partition.isdigit() and known_parts.isdisjoint((topic, partition))
+    is_plain_name = re.fullmatch(r"[\w.-]+", name) and not re.fullmatch(r"localhost|\d+(\.\d+){3}", name)
+    return bool(is_plain_name) and number.isdigit() and known_parts.isdisjoint((name, number))
 
 
 def may_be_names(command: DeclaredCommand, given: GivenOptions, other_words: int) -> bool:

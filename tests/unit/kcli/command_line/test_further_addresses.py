@@ -97,6 +97,9 @@ def test_a_change_in_a_short_form_does_not_drop_what_may_be_its_partition(line):
         ("groups reset billing -b a:9092 _ --to latest", "a:9093 b:9092 localhost:9093 10.0.0.2:9093 b:9093,c:9094"),
         ("leader-election --bootstrap-server a:9092 _ --election-type preferred --all-topic-partitions", "b:9093"),
         ("topics list -b a:9092 _", "b:9093"),
+        ("acls --list --bootstrap-server a:9092 _", "b:9093"),
+        ("acls --add --bootstrap-server a:9092 _ --allow-principal User:ann --topic orders", "b:9093"),
+        ("acls --remove --force --bootstrap-server a:9092 _ --topic orders", "b:9092 localhost:9093"),
         ("context set prod -b a:9092 _", "b:9093"),
     ],
 )
@@ -104,7 +107,9 @@ def test_another_host_and_port_are_ignored_where_they_cannot_widen_a_change(line
     assert_ignored(line, words)
 
 
-@pytest.mark.parametrize("word", ["orders:1", "orders:1023", "b:9092,orders", "metric.reporters=b:9092", "b:65536"])
+@pytest.mark.parametrize(
+    "word", ["orders:1", "0:2000", "orders:1023", "b:9092,orders", "metric.reporters=b:9092", "b:65536"]
+)
 def test_a_word_that_is_not_clearly_an_address_keeps_its_meaning(word):
     parsed = parse(f"topics create -b a:9092 {word} payments")
     assert (word in str(parsed.values), parsed.err) == (True, "")
@@ -114,6 +119,8 @@ def test_a_word_that_is_not_clearly_an_address_keeps_its_meaning(word):
     "line",
     [
         "acls --remove --force --topic orders --bootstrap-server a:9092 User:12345",
+        "acls --remove --force --topic orders --bootstrap-server a:9092 Role:12345",
+        "acls remove --force -t orders -b a:9092 Role:12345",
         "acls --remove --force --topic orders --bootstrap-server a:9092 ann:secret@b:9092",
         "acls --remove --force --bootstrap-server a:9092 --topic orders b:9092",
         "acls --remove --force --topic orders kafka-cluster",
