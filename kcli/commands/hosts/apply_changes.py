@@ -201,7 +201,15 @@ def _choose_programs(
 
 
 def check_ports(cluster: HostsCluster, changes: PlannedChanges) -> None:
-    """Raise Failure if a running broker would get a new port: a rolling restart could not check on it."""
+    """Raise Failure if running nodes would get a port that a rolling restart cannot give them."""
+    # Neither of two controllers can restart alone, and stopped ones could not tell one another their new port.
+    has_two_voters = cluster.dynamic and len(cluster.voters) == 2 and not any(changes.voter_changes)
+    restarts = any(RESTART in change.serve for change in changes.by_host.values())
+    if has_two_voters and restarts and plan.nodes_with_new_port(cluster, changes.states, CONTROLLER_LISTENER):
+        raise Failure(
+            "With two controllers, a new controller_port would leave the cluster without an active one.",
+            "Restore the old port. To change it, first give a third host the role controller.",
+        )
     for node in plan.nodes_with_new_port(cluster, changes.states, CLIENT_LISTENER):
         if describe_topics([node], timeout_ms=STATUS_TIMEOUT_MS) is not None:  # only its file has another port
             continue

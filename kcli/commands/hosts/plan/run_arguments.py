@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 HOST, FILE, YES = "--host", "--file", "--yes"
 RUN_OPTIONS = (HOST, FILE, "--output")  # each has a value
-FLAGS = re.compile(r"--(yes|json|dry-run|output=(text|json|yaml))")  # what users of kcli append to a line
+FLAGS = re.compile(r"-y|--(yes(=\w+)?|json|dry-run|output=(text|json|yaml))")  # what users of kcli append to a line
 SHELL_SYNTAX = re.compile(r"[\s;|&<>$`]")  # a word that has it was typed in quotes
 
 

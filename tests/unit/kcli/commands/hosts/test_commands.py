@@ -103,6 +103,15 @@ def test_a_single_controller_can_get_both_new_ports_while_it_is_stopped(hosts):
     assert hosts("up --yes").endswith("repeat the command after: kcli hosts stop\nexit 1")
 
 
+def test_two_running_controllers_get_no_new_port(hosts):
+    hosts.edit("3, roles: [broker, controller]", "3")
+    hosts.world.voters.pop()
+    files = dict(hosts.hosts["host1"].files)
+    hosts.edit("controller_port: 9093", "controller_port: 9193")
+    assert hosts("up --yes").startswith("! With two controllers, a new controller_port would leave the cluster")
+    assert hosts.hosts["host1"].files == files
+
+
 def test_a_stopped_cluster_gets_a_new_port(hosts):
     hosts("stop --yes")
     hosts.edit("\nport: 9092", "\nport: 9192")

@@ -39,6 +39,8 @@ def run(tmp_path, monkeypatch):
         ("./stop.sh --host=h1 --yes", "--host h1"),
         ("./stop.sh --yes --host=h1", "--host h1"),
         ("./stop.sh --host h1 --dry-run --json", "--host h1"),
+        ("./stop.sh --host h1 -y", "--host h1"),
+        ("./stop.sh --host h1 --yes=true", "--host h1"),
         ("./stop.sh --host h1 --output=yaml", "--host h1"),
         ("'rm -r data' --host=h1", "--host h1"),
         ("'sync;reboot' --host=h1", "--host h1"),
