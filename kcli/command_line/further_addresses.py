@@ -40,7 +40,7 @@ def _may_be_host(name: str) -> bool:
 
 
 def may_limit_change(command: DeclaredCommand, given: GivenOptions, word: str, *, is_kafka_syntax: bool) -> bool:
-    """Whether a change may mean the word as its partition or principal, like orders:1025, and be wider without it.
+    """Whether a change may mean the word as a partition, a principal or a client's host, and be wider without it.
 
     In Kafka's syntax, a change must spell out its partitions, but a removal of ACLs need not have a principal.
     """
@@ -49,13 +49,16 @@ def may_limit_change(command: DeclaredCommand, given: GivenOptions, word: str, *
     def takes(name: str) -> bool:
         return command.option(f"--{name}") is not None and (not action or command.takes_option(action, name))
 
-    lacks_principal = takes("allow-principal") and not any(name.endswith("-principal") for name in given.names())
-    if not (takes("dry-run") and (lacks_principal or (takes("topic") and not is_kafka_syntax))):
-        return False
-    name, _, number = word.partition(":")
+    name, _, number = word.rpartition(":")
     known_parts = {str(part) for _, value in given.typed for address in _addresses(value) for part in address or ()}
-    is_plain_name = re.fullmatch(r"[\w.-]+", name) and not re.fullmatch(r"localhost|\d+(\.\d+){3}", name)
-    return bool(is_plain_name) and number.isdigit() and known_parts.isdisjoint((name, number))
+    if not takes("dry-run") or not known_parts.isdisjoint((name, number)):
+        return False
+    if re.fullmatch(r"\w*(:\w*)+", name):  # with the number, it may be an IPv6 address without a port
+        return takes("allow-host")
+    if re.fullmatch(r"localhost|\d+(\.\d+){3}", name) or not re.fullmatch(r"[\w.-]+:\d+", word):
+        return False
+    lacks_principal = takes("allow-principal") and not any(option.endswith("-principal") for option in given.names())
+    return lacks_principal or (takes("topic") and not is_kafka_syntax)
 
 
 def may_be_names(command: DeclaredCommand, given: GivenOptions, other_words: int) -> bool:

@@ -99,7 +99,11 @@ def test_a_change_in_a_short_form_does_not_drop_what_may_be_its_partition(line):
         ("topics list -b a:9092 _", "b:9093"),
         ("acls --list --bootstrap-server a:9092 _", "b:9093"),
         ("acls --add --bootstrap-server a:9092 _ --allow-principal User:ann --topic orders", "b:9093"),
-        ("acls --remove --force --bootstrap-server a:9092 _ --topic orders", "b:9092 localhost:9093"),
+        (
+            "acls --remove --force --bootstrap-server a:9092 _ --topic orders",
+            "b:9092 localhost:9093 ::1:9092 [::1]:9093",
+        ),
+        ("topics create orders -b a:9092 _", "2001:db8::1:2000"),
         ("context set prod -b a:9092 _", "b:9093"),
     ],
 )
@@ -121,6 +125,7 @@ def test_a_word_that_is_not_clearly_an_address_keeps_its_meaning(word):
         "acls --remove --force --topic orders --bootstrap-server a:9092 User:12345",
         "acls --remove --force --topic orders --bootstrap-server a:9092 Role:12345",
         "acls remove --force -t orders -b a:9092 Role:12345",
+        "acls --add --topic orders --allow-principal User:ann --bootstrap-server a:9092 2001:db8::1:2000",
         "acls --remove --force --topic orders --bootstrap-server a:9092 ann:secret@b:9092",
         "acls --remove --force --bootstrap-server a:9092 --topic orders b:9092",
         "acls --remove --force --topic orders kafka-cluster",
