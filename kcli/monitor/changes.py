@@ -77,7 +77,10 @@ def _partitions(before: Poll, after: Poll) -> Changes:
             fewer_in_sync.append(key)
         elif len(old.isr) < len(new.isr):
             more_in_sync.append(key)
-    recovered = before.under_replicated().keys() - after.under_replicated().keys() if more_in_sync else set()
+    # Neither is one that a later reassignment is adding again.
+    under_replicated = after.under_replicated().keys() if fewer_in_sync or more_in_sync else set()
+    fewer_in_sync = [key for key in fewer_in_sync if key[0] in under_replicated]
+    recovered = before.under_replicated().keys() - under_replicated if more_in_sync else set()
     all_in_sync = [key for key in more_in_sync if key[0] in recovered]
     return [
         *_partition_change(BAD, "without a leader", lost_leader),

@@ -7,7 +7,7 @@ from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import GroupLag
 from kcli.groups.plan import lag
 from kcli.groups.plan.unread_records import KnownLog, LogPiece
-from kcli.monitor import traffic
+from kcli.monitor import stalls, traffic
 from kcli.monitor.state import ClusterState, Poll, TopicRates
 from kcli.monitor.traffic import TrafficRates
 
@@ -44,7 +44,7 @@ def compute_state(
     )
     cluster_traffic = traffic.cluster_rates(traffic_by_broker.values()) if is_complete else None
     topics = {topic.name: _topic_rates(topic, before, after, cluster_traffic) for topic in after.topics}
-    groups = lag.worst_first(group_lags(before, after, pieces))
+    groups = lag.worst_first(_without_dropped_ages(group, after) for group in group_lags(before, after, pieces))
     return ClusterState(
         poll=after,
         topics=topics,
@@ -54,6 +54,20 @@ def compute_state(
         traffic=cluster_traffic,
         replication_factors={entry.topic.name: entry.replication_factor for entry in after.descriptions()},
     )
+
+
+def _without_dropped_ages(group: GroupLag, poll: Poll) -> GroupLag:
+    """Ignore what was fetched for other groups from the topics that this one has dropped, except at its largest lag."""
+    if not group.partitions or not (dropped := stalls.dropped_topics(poll, group.group)):
+        return group
+    largest = max(partition.lag or 0 for partition in group.partitions)
+    partitions = (
+        partition._replace(lag_ms=None, since_ms=None)
+        if partition.topic in dropped and 0 < (partition.lag or 0) < largest
+        else partition
+        for partition in group.partitions
+    )
+    return group._replace(partitions=tuple(partitions))
 
 
 def group_lags(

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.groups import STABLE
+from kcli.client.model.groups import STABLE, Group
 from kcli.client.model.offsets import Place
 from kcli.groups.plan.lag import COMMIT_INTERVAL_MS
 from kcli.monitor.state import Poll
@@ -18,15 +18,13 @@ STALL_MS = 2 * COMMIT_INTERVAL_MS
 class Position(NamedTuple):
     """A group's committed offset in a partition with unread records.
 
-    since_ms       when a poll first saw it, on the poll's monotonic clock
-    is_stalled     whether a poll has seen it again after STALL_MS
-    follows_stall  whether the group was stalled at its previous offset
+    since_ms     when a poll first saw it, on the poll's monotonic clock
+    backlog_end  the end offset when the group last stood still here for STALL_MS; 0 if it never has
     """
 
     offset: int
     since_ms: int
-    is_stalled: bool
-    follows_stall: bool
+    backlog_end: int
 
 
 Positions = Mapping[str, Mapping[TopicPartition, Position]]  # by group
@@ -52,29 +50,42 @@ def track_positions(previous: Positions, poll: Poll) -> Positions:
 def _group_positions(
     group: str, previous: Mapping[TopicPartition, Position], poll: Poll
 ) -> Iterator[tuple[TopicPartition, Position]]:
-    described = poll.groups[group]
-    topics = {partition.topic for member in described.members for partition in member.assignment}
+    assigned = _assigned_topics(poll.groups[group])
+    dropped = dropped_topics(poll, group)
     for partition, committed in poll.committed[group].items():
-        if described.state == STABLE and topics and partition.topic not in topics:
+        if partition.topic in dropped:
             continue
         old = previous.get(partition)
+        end = poll.ends.get(partition, 0)
         if old and old.offset == committed.offset:
-            yield partition, old._replace(is_stalled=poll.clock_ms - old.since_ms >= STALL_MS)
-        elif partition.topic in topics and committed.offset < poll.ends.get(partition, 0):
-            follows_stall = old is not None and old.is_stalled
-            yield partition, Position(committed.offset, poll.clock_ms, is_stalled=False, follows_stall=follows_stall)
+            is_stalled = poll.clock_ms - old.since_ms >= STALL_MS
+            yield partition, old._replace(backlog_end=max(old.backlog_end, end)) if is_stalled else old
+        elif partition.topic in assigned and committed.offset < end:
+            yield partition, Position(committed.offset, poll.clock_ms, old.backlog_end if old else 0)
+
+
+def dropped_topics(poll: Poll, group: str) -> set[str]:
+    """Return the topics in which a stable group has offsets, although its members are assigned only other topics."""
+    assigned = _assigned_topics(poll.groups[group])
+    if poll.groups[group].state != STABLE or not assigned:
+        return set()
+    return {partition.topic for partition in poll.committed.get(group, ())} - assigned
+
+
+def _assigned_topics(group: Group) -> set[str]:
+    return {partition.topic for member in group.members for partition in member.assignment}
 
 
 def stalled_places(positions: Positions, poll: Poll) -> list[list[Place]]:
     """Return the next offsets to consume in the stalled partitions of each group, the longest stall first.
 
-    The offset after a stall counts at once. Otherwise each commit of a very slow consumer would resolve its alert.
+    A stall lasts until its backlog is consumed. Otherwise the first commits of a slow consumer would resolve its alert.
     """
     by_group = [
         sorted(
             (position.since_ms, (partition, max(position.offset, poll.starts.get(partition, 0))))
             for partition, position in of_group.items()
-            if position.is_stalled or position.follows_stall
+            if position.offset < position.backlog_end
         )
         for of_group in positions.values()
     ]

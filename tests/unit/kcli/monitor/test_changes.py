@@ -46,6 +46,7 @@ FAILED_WHILE_MOVING = "topic t 1:132:1\nmove t 0 +3 -2"
     [
         pytest.param("topic t 1:12:12", MOVING, [], id="a move begins"),
         pytest.param(MOVING, "topic t 1:13:13", [], id="a move ends"),
+        pytest.param(MOVING, "topic t 1:123:13\nmove t 0 +2 -3", [], id="a move ends, and the way back begins"),
         pytest.param("topic t 1:123:12\nmove t 0 +3", "topic t 1:123:123", [], id="a replica is added"),
         pytest.param("topic t 1:123:123", "topic t 1:12:12", [], id="a replica is removed"),
         pytest.param("topic t 1:123:1", "topic t 1:123:12", [], id="one of two replicas returns"),

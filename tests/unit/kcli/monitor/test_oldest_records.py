@@ -86,11 +86,12 @@ def test_a_stall_begins_when_a_record_arrives(monitor):
     assert monitor.behind(70) == {"g": 3600}
 
 
-def test_a_very_slow_consumer_stays_behind_and_a_fast_one_is_no_longer_read(monitor):
+def test_a_stall_lasts_until_its_backlog_is_consumed(monitor):
     monitor.behind(0, UNEVEN)
     monitor.behind(10)
     assert monitor.behind(20, "commit g t 0 2") == {"g": 3600}
-    assert monitor.behind(30, "commit g t 0 3") == {"g": 60}
+    assert monitor.behind(21, f"commit g t 0 4\nlog t 0 0 9 {HOUR_AGO}") == {"g": 3600}
+    assert monitor.behind(22, "commit g t 0 5") == {"g": 60}
     assert monitor.world.fetches == []
 
 
@@ -135,6 +136,14 @@ def test_a_topic_that_no_member_is_assigned_has_no_stall(monitor):
         0, f"{UNEVEN}\ncommit g t 0 5\ntopic retired 1:1:1\nlog retired 0 0 5 {HOUR_AGO}\ncommit g retired 0 1"
     )
     assert monitor.behind(60) == {"g": 60}
+
+
+@pytest.mark.parametrize(("busy_offset", "seconds"), [(1, 60), (499, 3600)])
+def test_another_groups_stall_counts_in_a_dropped_topic_only_at_the_largest_lag(monitor, busy_offset, seconds):
+    moved = "group moved Classic consumer Stable\nmember moved m busy:0\ncommit moved t 0 1"
+    busy = f"topic busy 1:1:1\nlog busy 0 0 500 {MINUTE_AGO}\ncommit moved busy 0 {busy_offset}"
+    monitor.behind(0, f"{UNEVEN}\n{moved}\n{busy}")
+    assert monitor.behind(10) == {"g": 3600, "moved": seconds}
 
 
 @pytest.mark.parametrize(("state", "seconds"), [("Stable", 60), ("Reconciling", 3600)])
