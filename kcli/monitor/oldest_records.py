@@ -20,7 +20,7 @@ class OldestRecords:
 
     def __init__(self, admin: Admin) -> None:
         self._admin = admin
-        self._positions: stalls.Positions = {}
+        self.positions: stalls.Positions = {}
         self._pieces: dict[Place, LogPiece] = {}
         self._failed: set[Place] = set()
         self._retry_at_ms = 0
@@ -34,7 +34,7 @@ class OldestRecords:
 
         If a fetch fails, its piece is missing. Raises Failure if no leader responds.
         """
-        self._positions = stalls.track_positions(self._positions, poll)
+        self.positions = stalls.track_positions(self.positions, poll)
         places = self._with_stalls({*most_lagging}, poll)
         self._pieces = {place: piece for place, piece in self._pieces.items() if place in places}
         self._failed &= places
@@ -53,7 +53,7 @@ class OldestRecords:
 
         A group that has consumed a whole transaction rests before its marker. Such positions do not use up the limit.
         """
-        by_group = stalls.stalled_places(self._positions, poll)
+        by_group = stalls.stalled_places(self.positions, poll)
         at_markers = {place for place in chain.from_iterable(by_group) if self._has_only_markers(place, poll)}
         chosen = most_lagging | at_markers
         turns = zip_longest(*([place for place in places if place not in chosen] for places in by_group))

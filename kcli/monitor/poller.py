@@ -20,6 +20,7 @@ from kcli.groups.plan import groups as groups_plan
 from kcli.groups.plan.unread_records import LogPiece
 from kcli.monitor.broker_metrics import BrokerMetricsReader
 from kcli.monitor.oldest_records import OldestRecords
+from kcli.monitor.stalls import Positions
 from kcli.monitor.state import Disk, Poll
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
@@ -121,6 +122,11 @@ class Poller:
             self._configs = _configs(admin, topics)
             self._starts = _offsets(admin, partitions, EARLIEST, failed)
             self._slow_poll_at = clock_ms
+
+    @property
+    def positions(self) -> Positions:
+        """The groups' positions as of the last `read_unread_records`."""
+        return self._oldest_records.positions
 
     def read_unread_records(self, poll: Poll) -> Mapping[TopicPartition, list[LogPiece]]:
         """Return the oldest unconsumed records of each group's most lagging partition, and of stalled partitions.

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import Topic, TopicPartition
-from kcli.client.model.groups import GroupLag
+from kcli.client.model.groups import GroupLag, PartitionLag
 from kcli.groups.plan import lag
 from kcli.groups.plan.unread_records import KnownLog, LogPiece
 from kcli.monitor import stalls, traffic
@@ -32,11 +32,15 @@ class ReplicaSpread(NamedTuple):
 
 
 def compute_state(
-    before: Poll | None, after: Poll, pieces: Mapping[TopicPartition, Sequence[LogPiece]]
+    before: Poll | None,
+    after: Poll,
+    pieces: Mapping[TopicPartition, Sequence[LogPiece]],
+    positions: stalls.Positions | None = None,
 ) -> ClusterState:
     """Compute group lags from the poll `after`, and rates if there is an earlier poll `before`.
 
-    pieces  the oldest unconsumed records of lagging partitions, which give the lag in time
+    pieces     the oldest unconsumed records of lagging partitions, which give the lag in time
+    positions  those that were tracked to choose the pieces
     """
     traffic_by_broker = _traffic_by_broker(before, after) if before else {}
     is_complete = bool(traffic_by_broker) and all(
@@ -44,7 +48,9 @@ def compute_state(
     )
     cluster_traffic = traffic.cluster_rates(traffic_by_broker.values()) if is_complete else None
     topics = {topic.name: _topic_rates(topic, before, after, cluster_traffic) for topic in after.topics}
-    groups = lag.worst_first(_without_dropped_ages(group, after) for group in group_lags(before, after, pieces))
+    groups = lag.worst_first(
+        _without_dropped_ages(group, after, positions or {}) for group in group_lags(before, after, pieces)
+    )
     return ClusterState(
         poll=after,
         topics=topics,
@@ -56,18 +62,18 @@ def compute_state(
     )
 
 
-def _without_dropped_ages(group: GroupLag, poll: Poll) -> GroupLag:
-    """Ignore what was fetched for other groups from the topics that this one has dropped, except at its largest lag."""
+def _without_dropped_ages(group: GroupLag, poll: Poll, positions: stalls.Positions) -> GroupLag:
+    """In the topics that a group has dropped, ignore the records that were fetched only for other groups."""
     if not group.partitions or not (dropped := stalls.dropped_topics(poll, group.group)):
         return group
     largest = max(partition.lag or 0 for partition in group.partitions)
-    partitions = (
-        partition._replace(lag_ms=None, since_ms=None)
-        if partition.topic in dropped and 0 < (partition.lag or 0) < largest
-        else partition
-        for partition in group.partitions
-    )
-    return group._replace(partitions=tuple(partitions))
+    stalled = positions.get(group.group, {})
+
+    def is_ignored(row: PartitionLag) -> bool:
+        return row.topic in dropped and 0 < (row.lag or 0) < largest and (row.topic, row.partition) not in stalled
+
+    rows = (row._replace(lag_ms=None, since_ms=None) if is_ignored(row) else row for row in group.partitions)
+    return group._replace(partitions=tuple(rows))
 
 
 def group_lags(

@@ -19,12 +19,18 @@ class Position(NamedTuple):
     """A group's committed offset in a partition with unread records.
 
     since_ms     when a poll first saw it, on the poll's monotonic clock
-    backlog_end  the end offset when the group last stood still here for STALL_MS; 0 if it never has
+    backlog_end  the offset that the group must reach to end its stall; 0 if it has had none
+    backlog_ms   when that was the end offset
     """
 
     offset: int
     since_ms: int
-    backlog_end: int
+    backlog_end: int = 0
+    backlog_ms: int = 0
+
+    @property
+    def is_stalled(self) -> bool:
+        return self.offset < self.backlog_end
 
 
 Positions = Mapping[str, Mapping[TopicPartition, Position]]  # by group
@@ -34,8 +40,8 @@ def track_positions(previous: Positions, poll: Poll) -> Positions:
     """Return the positions after a poll.
 
     Only topics that a member is assigned get new positions, because many clusters have abandoned groups and topics. A
-    position then stays until the group moves or drops the topic, so that neither a rebalance nor a silent broker
-    resolves an alert.
+    position then stays until the group moves, so that neither a rebalance nor a silent broker resolves an alert. If the
+    group drops the topic, only a stalled one stays: its consumer may have died.
     """
     positions = {
         group: previous[group] for group in previous.keys() - poll.committed.keys() if poll.may_lack_group(group)
@@ -53,15 +59,21 @@ def _group_positions(
     assigned = _assigned_topics(poll.groups[group])
     dropped = dropped_topics(poll, group)
     for partition, committed in poll.committed[group].items():
-        if partition.topic in dropped:
-            continue
         old = previous.get(partition)
+        if partition.topic in dropped and not (old and old.is_stalled):
+            continue
         end = poll.ends.get(partition, 0)
         if old and old.offset == committed.offset:
-            is_stalled = poll.clock_ms - old.since_ms >= STALL_MS
-            yield partition, old._replace(backlog_end=max(old.backlog_end, end)) if is_stalled else old
+            stands_still = poll.clock_ms - old.since_ms >= STALL_MS
+            yield partition, _with_backlog(old, end, poll) if stands_still else old
         elif partition.topic in assigned and committed.offset < end:
-            yield partition, Position(committed.offset, poll.clock_ms, old.backlog_end if old else 0)
+            new = (old or Position(0, 0))._replace(offset=committed.offset, since_ms=poll.clock_ms)
+            is_still_late = old and old.is_stalled and not new.is_stalled and poll.clock_ms - old.backlog_ms >= STALL_MS
+            yield partition, _with_backlog(new, end, poll) if is_still_late else new
+
+
+def _with_backlog(position: Position, end: int, poll: Poll) -> Position:
+    return position._replace(backlog_end=max(position.backlog_end, end), backlog_ms=poll.clock_ms)
 
 
 def dropped_topics(poll: Poll, group: str) -> set[str]:
@@ -79,13 +91,13 @@ def _assigned_topics(group: Group) -> set[str]:
 def stalled_places(positions: Positions, poll: Poll) -> list[list[Place]]:
     """Return the next offsets to consume in the stalled partitions of each group, the longest stall first.
 
-    A stall lasts until its backlog is consumed. Otherwise the first commits of a slow consumer would resolve its alert.
+    A stall lasts until the group consumes a backlog within STALL_MS, so that a slow consumer's alert does not resolve.
     """
     by_group = [
         sorted(
             (position.since_ms, (partition, max(position.offset, poll.starts.get(partition, 0))))
             for partition, position in of_group.items()
-            if position.offset < position.backlog_end
+            if position.is_stalled
         )
         for of_group in positions.values()
     ]

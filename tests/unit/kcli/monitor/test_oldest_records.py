@@ -55,7 +55,7 @@ class Monitor:
             self.script(line)
         self.world.fetches.clear()
         poll = self._poller.poll()._replace(clock_ms=second * 1000, at_ms=NOW_MS)
-        state = compute_state(None, poll, self._poller.read_unread_records(poll))
+        state = compute_state(None, poll, self._poller.read_unread_records(poll), self._poller.positions)
         return {group.group: group.lag_ms and group.lag_ms // 1000 for group in state.groups}
 
 
@@ -89,9 +89,9 @@ def test_a_stall_begins_when_a_record_arrives(monitor):
 def test_a_stall_lasts_until_its_backlog_is_consumed(monitor):
     monitor.behind(0, UNEVEN)
     monitor.behind(10)
-    assert monitor.behind(20, "commit g t 0 2") == {"g": 3600}
-    assert monitor.behind(21, f"commit g t 0 4\nlog t 0 0 9 {HOUR_AGO}") == {"g": 3600}
-    assert monitor.behind(22, "commit g t 0 5") == {"g": 60}
+    assert monitor.behind(12, "commit g t 0 2") == {"g": 3600}
+    assert monitor.behind(14, f"commit g t 0 4\nlog t 0 0 9 {HOUR_AGO}") == {"g": 3600}
+    assert monitor.behind(16, "commit g t 0 5") == {"g": 60}
     assert monitor.world.fetches == []
 
 
@@ -146,13 +146,22 @@ def test_another_groups_stall_counts_in_a_dropped_topic_only_at_the_largest_lag(
     assert monitor.behind(10) == {"g": 3600, "moved": seconds}
 
 
-@pytest.mark.parametrize(("state", "seconds"), [("Stable", 60), ("Reconciling", 3600)])
-def test_a_stall_ends_once_the_group_has_settled_on_other_topics(monitor, state, seconds):
+@pytest.mark.parametrize(
+    ("state", "dropped_at", "seconds"), [("Stable", 9, 60), ("Reconciling", 9, 3600), ("Stable", 11, 3600)]
+)
+def test_a_group_that_settles_on_other_topics_keeps_only_an_existing_stall(monitor, state, dropped_at, seconds):
+    monitor.behind(0, UNEVEN)
+    monitor.behind(dropped_at - 1)
+    monitor.world.members.clear()
+    monitor.behind(dropped_at, f"topic other 1:1:1\ngroup g Classic consumer {state}\nmember g m other:0")
+    assert monitor.behind(60) == {"g": seconds}
+
+
+def test_a_stall_lasts_while_the_group_stays_late(monitor):
     monitor.behind(0, UNEVEN)
     monitor.behind(10)
-    monitor.world.members.clear()
-    changes = f"topic other 1:1:1\ngroup g Classic consumer {state}\nmember g m other:0"
-    assert monitor.behind(11, changes) == {"g": seconds}
+    assert monitor.behind(20, f"log t 0 0 9 {HOUR_AGO}\ncommit g t 0 5") == {"g": 3600}
+    assert monitor.behind(29, f"log t 0 0 12 {HOUR_AGO}\ncommit g t 0 9") == {"g": 60}
 
 
 def test_a_wide_stalled_group_hides_no_other_and_the_reads_are_limited(monitor):
