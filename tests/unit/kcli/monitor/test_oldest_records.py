@@ -157,6 +157,12 @@ def test_a_group_that_settles_on_other_topics_keeps_only_an_existing_stall(monit
     assert monitor.behind(60) == {"g": seconds}
 
 
+def test_a_single_poll_has_the_lag_of_a_group_whose_dropped_topic_has_no_leader(monitor):
+    monitor.behind(0, f"{UNEVEN}\ntopic retired -:1:1\ncommit g retired 0 1")
+    (group,) = compute_state(None, Poller(monitor.world).poll(), {}).groups
+    assert [row.lag for row in group.partitions] == [None, 4, 499]
+
+
 def test_a_stall_lasts_while_the_group_stays_late(monitor):
     monitor.behind(0, UNEVEN)
     monitor.behind(10)

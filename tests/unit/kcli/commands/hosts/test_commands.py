@@ -2,7 +2,9 @@
 
 import pytest
 
+from kcli.commands.hosts.apply_changes import check_ports, plan_changes
 from kcli.commands.hosts.description_file import read_cluster
+from kcli.commands.hosts.sessions import connect
 from kcli.commands.hosts.voter_changes import wait_for_address
 from kcli.errors import Failure
 from kcli_protocol.errors import ErrorCode
@@ -110,6 +112,18 @@ def test_two_running_controllers_get_no_new_port(hosts):
     hosts.edit("controller_port: 9093", "controller_port: 9193")
     assert hosts("up --yes").startswith("! With two controllers, a new controller_port would leave the cluster")
     assert hosts.hosts["host1"].files == files
+
+
+def test_two_controllers_of_a_static_quorum_get_a_new_port(hosts):
+    hosts.edit("3, roles: [broker, controller]", "3")
+    hosts.world.voters.pop()
+    hosts.edit("controller_port: 9093", "controller_port: 9193")
+    cluster = read_cluster(str(hosts.inventory))
+    with connect(cluster) as sessions:
+        changes = plan_changes(sessions)
+    with pytest.raises(Failure, match="With two controllers"):
+        check_ports(cluster, changes)
+    check_ports(cluster._replace(dynamic=False), changes)
 
 
 def test_a_stopped_cluster_gets_a_new_port(hosts):
