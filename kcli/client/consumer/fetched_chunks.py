@@ -186,10 +186,10 @@ class FetchedChunk:
         if (bodies := self.bodies()) is None:
             return None
         try:
-            found = find(b"".join(bodies))
+            all_positions = find(b"".join(bodies))
             # From this many positions on, decoding all records with the compiled reader is faster.
             many = max(self.stored_count // 2, 1)
-            positions = None if found is None else list(islice(found, many))
+            positions = None if all_positions is None else list(islice(all_positions, many))
             if positions is not None and len(positions) < many:
                 return self._in_range(self._records_containing(bodies, positions))
             if is_long_run:

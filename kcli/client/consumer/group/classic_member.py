@@ -457,8 +457,8 @@ class ClassicMember:
             advice = "To start at their earliest records:"
             return Fail(Failure(message, advice, command=command), assigned)
         self._committed |= committed
-        kept = self.assigned - assigned
-        self._origins = {partition: origin for partition, origin in self._origins.items() if partition in kept}
+        retained = self.assigned - assigned
+        self._origins = {partition: origin for partition, origin in self._origins.items() if partition in retained}
         return StartReading({tp: committed.get(tp, start or 0) for tp in sorted(assigned)}, epochs)
 
     def _leave_group(self) -> list[Effect]:
