@@ -18,19 +18,27 @@ class Pass(NamedTuple):
 class History:
     def __init__(self, file: Path) -> None:
         self._file = file
+        self._cancelled_file = file.with_suffix(".cancelled")
         self.passes = [Pass(*row) for row in json.loads(file.read_text())] if file.exists() else []
 
     def add(self, new_pass: Pass) -> None:
         self._file.parent.mkdir(exist_ok=True)
         self._file.write_text(json.dumps([*dict.fromkeys([*self.passes, new_pass])]))
 
-    def clear(self) -> None:
+    def add_failure(self, earlier_commits: Sequence[str]) -> None:
+        """Forget all passes. One that is repeated at an earlier commit says nothing about the code that has failed."""
+        self._file.parent.mkdir(exist_ok=True)
+        self._cancelled_file.write_text("\n".join(self._cancelled_commits().union(earlier_commits)))
         self._file.unlink(missing_ok=True)
 
     def find(self, invocation: str, commits: Sequence[str]) -> str | None:
         """Return the first of these commits at which the part has passed when it was started in the same way."""
         passed_commits = {earlier.commit for earlier in self.passes if earlier.invocation == invocation}
+        passed_commits -= self._cancelled_commits()
         return next((commit for commit in commits if commit in passed_commits), None)
+
+    def _cancelled_commits(self) -> set[str]:
+        return set(self._cancelled_file.read_text().split() if self._cancelled_file.exists() else ())
 
 
 def clean_commit(root: Path) -> str | None:
@@ -39,12 +47,18 @@ def clean_commit(root: Path) -> str | None:
     return None if has_changes else _git(root, "rev-parse", "HEAD")[0]
 
 
+def commits_before(root: Path) -> list[str]:
+    """Return the ancestors of HEAD, and HEAD itself if the checkout has changes."""
+    commits = _git(root, "rev-list", "--ignore-missing", "HEAD", "--")
+    return commits[1:] if clean_commit(root) else commits
+
+
 def commits_since(root: Path, revision: str) -> list[str]:
     """Return the commits from HEAD back to `revision`, or none if that is neither HEAD nor one of its ancestors."""
     is_ancestor = ["git", "merge-base", "--is-ancestor", "--end-of-options", revision, "HEAD"]
     if subprocess.run(is_ancestor, cwd=root, capture_output=True, check=False).returncode:
         return []
-    [first] = _git(root, "rev-parse", "--verify", f"{revision}^{{commit}}")
+    [first] = _git(root, "rev-list", "--max-count=1", revision, "--")
     return [*_git(root, "rev-list", "--ancestry-path", f"{first}..HEAD"), first]
 
 

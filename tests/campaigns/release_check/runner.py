@@ -6,7 +6,7 @@ from pathlib import Path
 
 from kcli.printing import print_result
 from tests.campaigns import smoke
-from tests.campaigns.release_check.history import History, Pass, clean_commit
+from tests.campaigns.release_check.history import History, Pass, clean_commit, commits_before
 from tests.campaigns.release_check.inputs import change_times, fingerprint, invocation
 from tests.campaigns.release_check.parts import ReleasePart
 from tests.campaigns.smoke import FAILED, PASSED, SKIPPED, Result
@@ -55,7 +55,9 @@ class Runner:
         if was_interrupted:
             print_result("To continue, repeat the command.")
             return INTERRUPTED_EXIT_CODE
-        if open_names:
+        if open_names and self._accepted_commits:
+            print_result("To run what has not passed, repeat the command.")
+        elif open_names:
             print_result(f"To repeat what has not passed: {smoke.make_command('release-check', open_names)}")
         return 1 if open_names else 0
 
@@ -78,7 +80,7 @@ class Runner:
         pass_file = self._pass_file(part)
         result = smoke.run_part(name, smoke.Part(part.command, part.requirement), self._logs, TIMEOUT_S)
         if result.status == FAILED:
-            self._history(name).clear()
+            self._history(name).add_failure(commits_before(self._root))
             return result
         if result.status == SKIPPED:
             return result._replace(status=NOT_RUN)

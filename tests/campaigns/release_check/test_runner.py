@@ -93,6 +93,7 @@ def test_a_part_runs_again_when_one_of_its_inputs_changes(check, checkout, monke
     assert has_run()
     monkeypatch.setenv("PYTEST_ADDOPTS", "-k nothing")
     assert has_run()
+    monkeypatch.setenv("COLUMNS", "77")
     assert not has_run()
 
 
@@ -193,6 +194,55 @@ def test_a_failure_cancels_the_passes_before_it(check, checkout):
     assert check(chaos=part)[0] == 0
     git(checkout, "checkout", "--quiet", second)
     assert check(since=first, chaos=part) == (1, [("chaos FAILED", "exit code 1")])
+
+
+@pytest.mark.parametrize("is_committed", [True, False])
+def test_a_new_pass_of_the_code_before_a_failure_does_not_hide_the_failure(check, checkout, is_committed):
+    """Somebody checks whether the part fails without the fix too, and then goes on with the fix."""
+    part = shell(f"grep -qv broken {checkout}/source.py && echo ok")
+    first = commit(checkout, "first")
+    (checkout / "source.py").write_text("broken")
+    if is_committed:
+        commit(checkout, "broken")
+    assert check(chaos=part)[0] == 1
+    git(checkout, "reset", "--quiet", "--hard", first)
+    assert check(chaos=part) == (0, [ran("chaos")])
+    commit(checkout, "still broken")
+    assert check(since=first, chaos=part) == (1, [("chaos FAILED", "exit code 1")])
+
+
+def test_since_accepts_a_pass_at_the_commit_at_which_the_part_had_failed_before(check, checkout):
+    part = shell(f"test -e {checkout}/build/server && echo ok")
+    first = commit(checkout, "first")
+    assert check(chaos=part)[0] == 1
+    (checkout / "build" / "server").touch()
+    assert check(chaos=part)[0] == 0
+    commit(checkout, "the fix")
+    assert check(since=first, chaos=part) == (0, [accepted("chaos", first)])
+
+
+def test_since_takes_any_name_of_a_commit(checkout):
+    first = commit(checkout, "first")
+    git(checkout, "tag", "--annotate", "--message", "A tag with the name of a file", "source.py")
+    second = commit(checkout, "second")
+    for name in (first, "source.py", "HEAD~1", ":/first"):
+        assert [found[:9] for found in commits_since(checkout, name)] == [second, first]
+
+
+def test_since_refuses_an_unknown_commit_before_any_part_runs(checkout, capfd):
+    commit(checkout, "first")
+    with pytest.raises(subprocess.CalledProcessError) as refusal:
+        complete_run(checkout, "1", "--since", "no-such-commit")
+    assert (refusal.value.returncode, refusal.value.output) == (2, "")
+    assert "no-such-commit is neither HEAD nor one of its ancestors" in capfd.readouterr().err
+
+
+def test_the_advice_after_a_failure_keeps_since(checkout, capfd):
+    first = commit(checkout, "first")
+    Runner(checkout, commits_since(checkout, first)).run({"chaos": shell("false")})
+    assert capfd.readouterr().out.endswith("To run what has not passed, repeat the command.\n")
+    Runner(checkout).run({"chaos": shell("false")})
+    assert capfd.readouterr().out.endswith("make release-check PART='chaos'\n")
 
 
 def test_a_named_part_needs_a_pass_with_the_present_inputs(checkout):
