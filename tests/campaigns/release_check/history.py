@@ -18,27 +18,31 @@ class Pass(NamedTuple):
 class History:
     def __init__(self, file: Path) -> None:
         self._file = file
-        self._cancelled_file = file.with_suffix(".cancelled")
         self.passes = [Pass(*row) for row in json.loads(file.read_text())] if file.exists() else []
+        # The fingerprints with which the part has failed, and the commits before those failures.
+        self._cancelled_file = file.with_suffix(".cancelled")
+        self._cancelled = set(self._cancelled_file.read_text().split() if self._cancelled_file.exists() else ())
 
     def add(self, new_pass: Pass) -> None:
         self._file.parent.mkdir(exist_ok=True)
         self._file.write_text(json.dumps([*dict.fromkeys([*self.passes, new_pass])]))
 
-    def add_failure(self, earlier_commits: Sequence[str]) -> None:
+    def add_failure(self, fingerprint: str, earlier_commits: Sequence[str]) -> None:
         """Forget all passes. One that is repeated at an earlier commit says nothing about the code that has failed."""
         self._file.parent.mkdir(exist_ok=True)
-        self._cancelled_file.write_text("\n".join(self._cancelled_commits().union(earlier_commits)))
+        self._cancelled_file.write_text("\n".join({*self._cancelled, fingerprint, *earlier_commits}))
         self._file.unlink(missing_ok=True)
 
-    def find(self, invocation: str, commits: Sequence[str]) -> str | None:
-        """Return the first of these commits at which the part has passed when it was started in the same way."""
-        passed_commits = {earlier.commit for earlier in self.passes if earlier.invocation == invocation}
-        passed_commits -= self._cancelled_commits()
-        return next((commit for commit in commits if commit in passed_commits), None)
+    def find(self, fingerprint: str, invocation: str, commits: Sequence[str]) -> str | None:
+        """Return the first of these commits at which the part has passed when it was started in the same way.
 
-    def _cancelled_commits(self) -> set[str]:
-        return set(self._cancelled_file.read_text().split() if self._cancelled_file.exists() else ())
+        No pass stands in for inputs with which the part has failed, even if their commit was rewritten.
+        """
+        if fingerprint in self._cancelled:
+            return None
+        passed_commits = {earlier.commit for earlier in self.passes if earlier.invocation == invocation}
+        passed_commits -= self._cancelled
+        return next((commit for commit in commits if commit in passed_commits), None)
 
 
 def clean_commit(root: Path) -> str | None:

@@ -72,7 +72,7 @@ class Runner:
 
     def _accepted_commit(self, name: str, part: ReleasePart) -> str | None:
         """Return the short name of the newest accepted commit at which the part has passed."""
-        commit = self._history(name).find(invocation(part), self._accepted_commits)
+        commit = self._history(name).find(fingerprint(self._root, part), invocation(part), self._accepted_commits)
         return commit[:9] if commit and name not in ALWAYS_CURRENT else None
 
     def _run_part(self, name: str, part: ReleasePart) -> Result:
@@ -80,7 +80,7 @@ class Runner:
         pass_file = self._pass_file(part)
         result = smoke.run_part(name, smoke.Part(part.command, part.requirement), self._logs, TIMEOUT_S)
         if result.status == FAILED:
-            self._history(name).add_failure(commits_before(self._root))
+            self._history(name).add_failure(pass_file.name, commits_before(self._root))
             return result
         if result.status == SKIPPED:
             return result._replace(status=NOT_RUN)

@@ -211,6 +211,28 @@ def test_a_new_pass_of_the_code_before_a_failure_does_not_hide_the_failure(check
     assert check(since=first, chaos=part) == (1, [("chaos FAILED", "exit code 1")])
 
 
+def test_since_accepts_no_pass_for_the_files_that_have_failed_in_a_rewritten_commit(check, checkout):
+    part = shell(f"grep -qv broken {checkout}/source.py && echo ok")
+    first = commit(checkout, "first")
+    commit(checkout, "broken")
+    assert check(chaos=part)[0] == 1
+    git(checkout, "reset", "--quiet", "--hard", first)
+    commit(checkout, "the harmless half")
+    assert check(chaos=part) == (0, [ran("chaos")])
+    commit(checkout, "broken")
+    assert check(since=first, chaos=part) == (1, [("chaos FAILED", "exit code 1")])
+
+
+def test_since_accepts_the_pass_of_a_fix_after_another_fix(check, checkout):
+    part = shell(f"grep -qv broken {checkout}/source.py && echo ok")
+    first = commit(checkout, "broken")
+    assert check(chaos=part)[0] == 1
+    fix = commit(checkout, "the fix")
+    check(chaos=part)
+    commit(checkout, "another fix")
+    assert check(since=first, chaos=part) == (0, [accepted("chaos", fix)])
+
+
 def test_since_accepts_a_pass_at_the_commit_at_which_the_part_had_failed_before(check, checkout):
     part = shell(f"test -e {checkout}/build/server && echo ok")
     first = commit(checkout, "first")
