@@ -265,6 +265,8 @@ def test_the_advice_after_a_failure_keeps_since(checkout, capfd):
     assert capfd.readouterr().out.endswith("To run what has not passed, repeat the command.\n")
     Runner(checkout).run({"chaos": shell("false")})
     assert capfd.readouterr().out.endswith("make release-check PART='chaos'\n")
+    Runner(checkout, commits_since(checkout, first)).run({"chaos": shell("true")})
+    assert "repeat" not in capfd.readouterr().out.splitlines()[-1]
 
 
 def test_a_named_part_needs_a_pass_with_the_present_inputs(checkout):
