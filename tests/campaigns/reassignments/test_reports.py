@@ -93,27 +93,23 @@ def test_status_counts_a_finished_partition_although_the_metadata_lags(story, an
 # -- a move that has just ended
 
 
-def end_a_move_unnoticed(story, ann):
-    """Move a-0 from (0, 1) to (2, 1). All brokers go on listing the replicas 2, 1 and 0."""
-    story.topic("a", (0, 1))
-    ann("execute PLAN", a=[(2, 1)])
-    for broker in story.cluster.alive:
-        story.cluster.freeze_metadata(broker)
-    story.cluster.finish_copy(story.cluster.partition(("a", 0)), 2)
-
-
 @pytest.mark.parametrize("line", ["execute PLAN", f"apply PLAN {APPLY}", f"rollback {APPLY}"])
-def test_rollback_restores_the_original_replicas_after_a_command_has_met_stale_metadata(line, story, ann):
+@pytest.mark.parametrize("targets", [[(2, 1)], [(2, 1), (1, 0)]])
+def test_rollback_restores_the_original_replicas_after_a_command_has_met_stale_metadata(targets, line, story, ann):
     def pass_round():
         story.play(1)
         if story.cluster.now_s >= 2:
             story.cluster.stale_metadata.clear()
 
-    end_a_move_unnoticed(story, ann)
+    story.topic("a", (0, 1), (0, 1))
+    ann("execute PLAN", a=targets)
+    for broker in story.cluster.alive:
+        story.cluster.freeze_metadata(broker)
+    story.cluster.finish_copy(story.cluster.partition(("a", 0)), 2)
     with ModelClock(story.cluster, pass_round, round_s=1, deadline_s=MAX_SECONDS).installed():
-        ann(line, a=[(2, 1)])
+        ann(line, a=targets)
         ann(f"rollback {APPLY}")
-    assert story.replicas("a") == [(0, 1)]
+    assert story.replicas("a") == [(0, 1), (0, 1)]
 
 
 @pytest.mark.parametrize("line", ["execute PLAN", f"apply PLAN {APPLY}"])
@@ -127,14 +123,25 @@ def test_rollback_restores_an_old_replica_that_somebody_has_added_again(line, st
     assert story.replicas("a") == [(2, 1, 0)]
 
 
-@pytest.mark.parametrize("is_moving", [True, False])
+def test_rollback_waits_for_an_ended_move_although_somebody_has_reassigned_another_partition(story, ann):
+    story.topic("a", (0, 1), (0, 1))
+    ann("execute PLAN", a=[(2, 1), (2, 1)])
+    story.cluster.finish_copy(story.cluster.partition(("a", 1)), 2)
+    story.cluster.reassign(story.cluster.partition(("a", 1)), (1,))
+    story.cluster.freeze_metadata(0)
+    story.cluster.finish_copy(story.cluster.partition(("a", 0)), 2)
+    ann(f"rollback {APPLY}", exit_code=1)
+    assert story.replicas("a") == [(0, 1), (1,)]
+
+
+@pytest.mark.parametrize("line", ["verify PLAN", "verify PLAN --wait"])
 @pytest.mark.parametrize("target", [(2, 1), (0, 1, 2), (0,)])
-def test_a_repeated_execute_does_not_wait_for_metadata_that_is_up_to_date(target, is_moving, story, ann):
+def test_a_plan_that_is_moving_or_complete_is_previewed_without_a_wait(target, line, story, ann):
     story.topic("a", (0, 1))
     ann("execute PLAN", a=[target])
-    ann("execute PLAN" if is_moving else "verify PLAN --wait", a=[target])
+    ann(line, a=[target])
     start_s = story.cluster.now_s
-    ann("execute PLAN", a=[target])
+    ann("rollback --dry-run")
     assert story.cluster.now_s == start_s
 
 
