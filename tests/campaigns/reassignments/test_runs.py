@@ -242,6 +242,17 @@ def test_resume_and_rollback_keep_the_original_throttle_and_batch_size(story):
     assert story.cluster.now_s >= 60
 
 
+def test_a_resumed_handwritten_plan_skips_a_partition_that_somebody_has_reassigned_meanwhile(story):
+    story.topic("t", (0,), (0,), megabytes=10)
+    story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1))
+    story.play(1, story.ann)
+    story.ann.interrupt()
+    story.bob.apply(plan(t=[None, (2,)]))
+    story.finish(story.bob)
+    story.ann.apply(plan(t=[(1,), (1,)]))
+    assert (story.finish(story.ann).failed, story.replicas("t")) == (True, [(1,), (2,)])
+
+
 def test_running_reassignment_makes_no_leader_of_a_broker_demoted_in_another_terminal(story):
     story.topic("t", (1, 2), (1, 2), megabytes=10)
     story.ann.apply(plan(t=[(0, 1), (0, 1)]), options(1, batch_size=1))
