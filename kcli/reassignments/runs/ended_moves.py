@@ -16,7 +16,10 @@ PAUSES_S = (0.1, 0.2, 0.4, 0.8, 1.5)
 def confirm_replicas(
     admin: Admin, plan: ReassignmentPlan, observed: Observation, observe_again: Callable[[], Observation]
 ) -> Observation:
-    """Return an observation that shows no ended move of the plan. Replicas that outlast the pauses count as real."""
+    """Return an observation that shows no ended move of the plan. Replicas that outlast the pauses count as real.
+
+    observe_again  must ask the same broker: another one may lag, and so hide that somebody has added an old replica
+    """
     for pause_s in PAUSES_S:
         if not _may_show_ended_move(plan, observed):
             break

@@ -1,6 +1,7 @@
 """What the commands report about a plan that has ended in part, and what later commands make of its journal entry."""
 
 import json
+from contextlib import contextmanager
 
 import pytest
 
@@ -93,34 +94,31 @@ def test_status_counts_a_finished_partition_although_the_metadata_lags(story, an
 # -- a move that has just ended
 
 
-@pytest.mark.parametrize("line", ["execute PLAN", f"apply PLAN {APPLY}", f"rollback {APPLY}"])
-@pytest.mark.parametrize("targets", [[(2, 1)], [(2, 1), (1, 0)]])
-def test_rollback_restores_the_original_replicas_after_a_command_has_met_stale_metadata(targets, line, story, ann):
+@contextmanager
+def move_ended_unnoticed(story):
+    """End the move of a-0 to broker 2, which the brokers' metadata shows only two seconds later."""
+
     def pass_round():
         story.play(1)
         if story.cluster.now_s >= 2:
             story.cluster.stale_metadata.clear()
 
-    story.topic("a", (0, 1), (0, 1))
-    ann("execute PLAN", a=targets)
     for broker in story.cluster.alive:
         story.cluster.freeze_metadata(broker)
     story.cluster.finish_copy(story.cluster.partition(("a", 0)), 2)
     with ModelClock(story.cluster, pass_round, round_s=1, deadline_s=MAX_SECONDS).installed():
+        yield
+
+
+@pytest.mark.parametrize("line", ["execute PLAN", f"apply PLAN {APPLY}", f"rollback {APPLY}"])
+@pytest.mark.parametrize("targets", [[(2, 1)], [(2, 1), (1, 0)]])
+def test_rollback_restores_the_original_replicas_after_a_command_has_met_stale_metadata(targets, line, story, ann):
+    story.topic("a", (0, 1), (0, 1))
+    ann("execute PLAN", a=targets)
+    with move_ended_unnoticed(story):
         ann(line, a=targets)
         ann(f"rollback {APPLY}")
     assert story.replicas("a") == [(0, 1), (0, 1)]
-
-
-@pytest.mark.parametrize("line", ["execute PLAN", f"apply PLAN {APPLY}"])
-def test_rollback_restores_an_old_replica_that_somebody_has_added_again(line, story, ann, bob):
-    story.topic("a", (0, 1))
-    ann("execute PLAN", a=[(2, 1)])
-    ann("verify PLAN --wait", a=[(2, 1)])
-    bob(f"apply PLAN {APPLY}", a=[(2, 1, 0)])
-    ann(line, a=[(2, 1)])
-    ann(f"rollback {APPLY}")
-    assert story.replicas("a") == [(2, 1, 0)]
 
 
 def test_rollback_waits_for_an_ended_move_although_somebody_has_reassigned_another_partition(story, ann):
@@ -128,10 +126,35 @@ def test_rollback_waits_for_an_ended_move_although_somebody_has_reassigned_anoth
     ann("execute PLAN", a=[(2, 1), (2, 1)])
     story.cluster.finish_copy(story.cluster.partition(("a", 1)), 2)
     story.cluster.reassign(story.cluster.partition(("a", 1)), (1,))
-    story.cluster.freeze_metadata(0)
-    story.cluster.finish_copy(story.cluster.partition(("a", 0)), 2)
-    ann(f"rollback {APPLY}", exit_code=1)
+    with move_ended_unnoticed(story):
+        ann(f"rollback {APPLY}", exit_code=1)
     assert story.replicas("a") == [(0, 1), (1,)]
+
+
+@pytest.fixture
+def added_again(story, ann, bob):
+    """Move a-0 from (0, 1) to (2, 1), and let Bob add replica 0 again. Only broker 0 notices his change."""
+    story.topic("a", (0, 1))
+    ann("execute PLAN", a=[(2, 1)])
+    ann("verify PLAN --wait", a=[(2, 1)])
+    for broker in (1, 2, 3):
+        story.cluster.freeze_metadata(broker)
+    bob(f"apply PLAN {APPLY}", a=[(2, 1, 0)])
+
+
+@pytest.mark.parametrize("line", ["execute PLAN", f"apply PLAN {APPLY}"])
+def test_a_repeated_plan_removes_a_replica_that_was_added_again_and_its_rollback_restores_it(
+    line, added_again, story, ann
+):
+    ann(line, a=[(2, 1)])
+    assert story.replicas("a") == [(2, 1)]
+    ann(f"rollback {APPLY}")
+    assert story.replicas("a") == [(2, 1, 0)]
+
+
+def test_rollback_keeps_a_replica_that_somebody_has_added_again(added_again, story, ann):
+    ann(f"rollback {APPLY}", exit_code=1)
+    assert story.replicas("a") == [(2, 1, 0)]
 
 
 @pytest.mark.parametrize("line", ["verify PLAN", "verify PLAN --wait"])
