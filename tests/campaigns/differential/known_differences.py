@@ -3,8 +3,11 @@
 import re
 from collections.abc import Sequence
 
+NO_DIRECTORY = "no directory"
+
 _BATCH = re.compile(r"(?P<first>\d+)\.\.(?P<last>\d+) epoch=")
 _RECORD = re.compile(r" (?P<offset>\d+):[^ @]+@\S+")
+_FILES_OF_A_NEW_LOG = re.compile(r"^0\.log leader-epoch-checkpoint partition\.metadata\nepochs: .*\Z", re.MULTILINE)
 
 
 def agree(program: Sequence[str], kafka_results: Sequence[str], kcli_result: str) -> bool:
@@ -23,6 +26,9 @@ def agree(program: Sequence[str], kafka_results: Sequence[str], kcli_result: str
     # If the log starts inside the first batch of an open transaction, Apache Kafka's last stable offset is before that.
     if step.startswith("read ") and "delete_records" in verbs:
         kafka_result = re.sub(r"(read_committed:) stuck$", lambda _: kcli_result.splitlines()[-1], kafka_result)
+    # If many partitions are created at once, kcli creates a log's directory only with its first record.
+    if kcli_result.endswith(NO_DIRECTORY):
+        kafka_result = _FILES_OF_A_NEW_LOG.sub(NO_DIRECTORY, kafka_result)
     if _is_beyond_stable_offset(step, kafka_results[-1]) or _ends_with_its_segment(kafka_result):
         return kcli_result in (kafka_result, kafka_result.replace("waits=False", "waits=True"))
     return kafka_result == kcli_result

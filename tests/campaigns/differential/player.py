@@ -31,6 +31,7 @@ from kcli_protocol.messages import (
 from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 from kcli_server.log import checkpoint_formats, file_names
 from tests.campaigns.differential.batches import MINUTE_MS, ODDITIES, Timeline, build_batch, describe_batches
+from tests.campaigns.differential.known_differences import NO_DIRECTORY
 from tests.support.servers.nodes import Node
 from tests.support.waiting import until
 from tests.support.workloads.raw_client import RawClient
@@ -226,7 +227,7 @@ class Player:
             end_offset = result.last_stable_offset if request.isolation_level else result.high_watermark
             end_offset = max(end_offset, result.log_start_offset)  # Kafka's last stable offset can be lower
             summary += f" waits={waits}"
-            if (self._directory / f"{end_offset:020}.log").exists():
+            if end_offset and (self._directory / f"{end_offset:020}.log").exists():
                 summary += f" next_segment={end_offset}"
         return "\n".join([summary, *self._describe_batches(bytes(result.records or b""))])
 
@@ -307,6 +308,9 @@ class Player:
         return "\n".join(self._describe_files())
 
     def _describe_files(self) -> Iterator[str]:
+        if not self._directory.exists():
+            yield NO_DIRECTORY
+            return
         names = [path.name for path in self._directory.iterdir() if not path.name.endswith(file_names.DELETED)]
         yield " ".join(str(int(name[:20])) + name[20:] if name[0] == "0" else name for name in sorted(names))
         if file_names.EPOCHS in names:

@@ -6,7 +6,7 @@ from kcli_protocol.ids import NO_LEADER
 from tests.campaigns.differential.decisions.controller_steps import ControllerStep, Outcome
 from tests.campaigns.differential.decisions.mismatches import Mismatch, find_mismatches, known_case
 from tests.campaigns.differential.decisions.runs import COMPONENTS
-from tests.campaigns.differential.known_differences import agree
+from tests.campaigns.differential.known_differences import NO_DIRECTORY, agree
 from tests.support import ROOT
 from tests.unit.server.metadata.controller.partition_images import ONE, ZERO, image, partition
 
@@ -35,6 +35,16 @@ def test_kcli_may_wait_longer_than_kafka_only_without_a_backlog(offset, ending, 
     step = f"fetch offset={offset} isolation=1 min_bytes=6000"
 
     assert agree([step], [result.format(False)], result.format(True)) == is_known
+
+
+@pytest.mark.parametrize(
+    ("segments", "batches", "is_known"),
+    [("0.log", "", True), ("3.log", "", False), ("0.log 3.log", "", False), ("0.log", "\n0.log: 0..0 epoch=0", False)],
+)
+def test_kcli_may_lack_the_directory_only_of_a_log_that_has_never_had_a_record(segments, batches, is_known):
+    files = f"{segments} leader-epoch-checkpoint partition.metadata\nepochs: [(0, 0)]{batches}"
+
+    assert agree(["files"], [files], NO_DIRECTORY) == is_known
 
 
 @pytest.mark.parametrize("component", COMPONENTS)
