@@ -50,6 +50,7 @@ RELEASES = {
     "1.1.0": "3cbaa157",
     "1.1.1": "7147d2afd",
     "1.2.0": "efbacae96",
+    "1.2.1": "7f814dc4e",
 }
 LAST_RELEASE = [*RELEASES][-1]
 BEFORE_CHANGES = (
