@@ -22,7 +22,7 @@ def topic_names(typed: str | None) -> list[str]:
 
 
 def confirm_test_records(connection: Connection, topics: Sequence[str], *, yes: bool) -> None:
-    """If the user has typed the command, prompt before producing to topics that groups consume. Raises Failure."""
+    """Prompt a person before producing to topics that groups consume. Raises Failure."""
     if yes or {*topics} == {DEFAULT_TOPIC} or not prompts.asks(Caller.PERSON):
         return
     # These import the admin client, which other runs do not need.

@@ -307,7 +307,7 @@ def on_terminal(*words: str, reply: bytes = b"", is_typed: bool = True) -> bytes
         return terminal.look()
 
 
-def test_only_a_typed_line_prompts_before_it_moves_the_group_of_a_file(node: Node, tmp_path: Path) -> None:
+def test_only_a_person_is_prompted_before_it_moves_the_group_of_a_file(node: Node, tmp_path: Path) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     produce(node.bootstrap, topic, VALUES, partition=0)
     (tmp_path / "app.properties").write_text(f"group.id={topic}\nauto.offset.reset=earliest\n")
@@ -316,7 +316,8 @@ def test_only_a_typed_line_prompts_before_it_moves_the_group_of_a_file(node: Nod
     assert b"Nothing was changed." in on_terminal(*consume, "--max", "2", "--json", reply=b"n")
     assert b"[y/N]" not in on_terminal(*consume, "-n", "2")
     assert b"[y/N]" in on_terminal(*consume, "--max", "2", reply=b"y")
-    assert b"[y/N]" not in on_terminal(*consume, "--max", "2", is_typed=False)
+    assert b"[y/N]" not in on_terminal(*consume, "--max", "2", "--json", is_typed=False)
+    assert b"Nothing was changed." in on_terminal(*consume, "--max", "2", reply=b"n", is_typed=False)
     assert kcli(*consume, "--max", "1").stdout == b"4\n"
 
 

@@ -10,7 +10,7 @@ PAGE = ROOT / "docs" / "reference" / "conventions.md"
 # For each section, the lowest caller that is asked, and what the others do unless the row says it.
 SECTIONS = {
     "ask only if you type them": (Caller.PERSON, "proceed"),
-    "also ask a script with text output": (Caller.SCRIPT, "proceed"),
+    "also ask a script that captures their text": (Caller.SCRIPT, "proceed"),
     "ask every script on a terminal": (Caller.JSON_SCRIPT, "proceed"),
     "need a confirmation or `--yes`": (Caller.JSON_SCRIPT, "need `--yes`"),
     "also ask under the names of Kafka's scripts": (Caller.KAFKA_SCRIPT, "proceed"),

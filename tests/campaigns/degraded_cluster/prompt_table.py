@@ -45,7 +45,8 @@ def runs_of(stage: Stage, example: str) -> Iterator[tuple[Caller, Run]]:
     yield Caller.NO_TERMINAL, run(example, SCRIPT)
     if tool in TOOLS and arguments.startswith("--"):
         yield Caller.KAFKA_SCRIPT, run(f"kafka-{tool}.sh {arguments}", TYPED)
-    yield Caller.SCRIPT, run(example, SCRIPT_ON_TERMINAL)
+    yield Caller.SCRIPT, run(f"{example} > captured.txt", SCRIPT_ON_TERMINAL)
+    yield Caller.PERSON, run(example, SCRIPT_ON_TERMINAL)
     yield Caller.PERSON, run(example, TYPED)
     if not example.endswith("--fix"):  # it prints only text
         yield Caller.JSON_SCRIPT, run(f"{example} --json", SCRIPT_ON_TERMINAL)

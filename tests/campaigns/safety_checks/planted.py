@@ -898,8 +898,24 @@ CHANGES = (
         file="kcli/system/users.py",
         old="os.tcgetpgrp(sys.stdin.fileno()) == os.getpid()",
         new="True",
-        harm="a script on a terminal stops at a prompt",
+        harm="a script that captures the output stops at a prompt",
         tests=("tests/integration/kcli/changes/test_losses.py",),
+    ),
+    GuardBug(
+        name="a-launcher-hides-the-person",
+        file="kcli/command_line/callers.py",
+        old="and users.is_in_foreground()",
+        new="and False",
+        harm="behind `uv run`, a topic is deleted without a prompt",
+        tests=(LOSS_TESTS,),
+    ),
+    GuardBug(
+        name="prompts-wait-forever",
+        file="kcli/command_line/prompts.py",
+        old="if users.wait_for_input(REPLY_TIMEOUT_MINUTES * 60):",
+        new="if True:",
+        harm="a prompt that nobody can answer waits forever",
+        tests=("tests/unit/kcli/command_line/test_unanswered_prompts.py",),
     ),
 )
 

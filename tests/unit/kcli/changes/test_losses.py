@@ -60,7 +60,15 @@ def test_interactive_user_is_shown_the_record_loss_and_prompted(line, world, tmp
 
 
 @pytest.mark.parametrize("line", LOSSES)
-def test_script_running_on_a_terminal_is_not_prompted(line, world, tmp_path, monkeypatch):
+def test_command_behind_a_launcher_prompts(line, world, tmp_path, monkeypatch):
+    Keyboard("n\n", os.getppid(), monkeypatch)
+    monkeypatch.setattr("os.getpgrp", os.getppid)
+    _, err, code = run(line.split(), world, tmp_path, columns=200)
+    assert ("[y/N]" in err, code) == (True, 1)
+
+
+@pytest.mark.parametrize("line", LOSSES)
+def test_script_that_captures_the_output_is_not_prompted(line, world, tmp_path, monkeypatch):
     Keyboard("", os.getppid(), monkeypatch)
     assert run(line.split(), world, tmp_path)[1:] == ("", 0)
 

@@ -44,7 +44,9 @@ def world(tmp_path):
 
 def test_only_the_confirmation_and_protection_modules_prompt_the_user():
     root = Path(kcli.__file__).parent
-    reads_user_input = re.compile(r"click\.confirm\(|from click import|[ (]input\(\S|stdin\.readline\(\)\.strip")
+    reads_user_input = re.compile(
+        r"click\.confirm\(|from click import|[ (]input\(\S|stdin\.readline\(\)\.strip|prompts\.read_reply"
+    )
     prompting = [
         str(path.relative_to(root)) for path in root.rglob("*.py") if reads_user_input.search(path.read_text())
     ]

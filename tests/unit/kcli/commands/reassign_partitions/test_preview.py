@@ -169,7 +169,7 @@ def test_execute_starts_no_plan_that_a_cordon_would_break(script: Script, option
     [("1", True, (1, 2)), ("1", False, (1,)), ("1,2,3", True, (1, 2, 3))],
 )
 @pytest.mark.parametrize("min_isr", [1, 2])
-def test_risks_prompt_a_person_but_no_script_on_a_terminal(
+def test_risks_prompt_a_person_but_no_background_job(
     script, route, target, is_typed, expected, min_isr, monkeypatch
 ) -> None:
     script(f"set pay min.insync.replicas={min_isr}")
@@ -177,7 +177,7 @@ def test_risks_prompt_a_person_but_no_script_on_a_terminal(
     terminal = SlowUser("n\n")
     terminal.fileno = lambda: 0
     monkeypatch.setattr("sys.stdin", terminal)
-    monkeypatch.setattr("os.tcgetpgrp", lambda _: os.getpid() if is_typed else os.getppid())
+    monkeypatch.setattr("os.tcgetpgrp", lambda _: os.getpid() if is_typed else -1)
     script(f"terminal kcli reassign {route}\nfinish")
     assert replicas(script) == expected
 
