@@ -78,20 +78,25 @@ def _groups(poll: Poll) -> Iterator[GaugeMetricFamily]:
     ):
         labels = ["consumergroup", "topic", "partition"]
         values = partial(_group_values, poll, value)
-        samples = (([group, topic, str(index)], number) for group, (topic, index), number in values())
+        samples = (
+            ([group, topic, str(index)], number) for group, (topic, index), number in values() if number is not None
+        )
         yield _gauge(f"kafka_consumergroup_{name}", help_text, labels, samples)
         sums: dict[tuple[str, str], float] = {}
+        incomplete = set[tuple[str, str]]()  # such a sum would fall when a partition loses its leader
         for group, (topic, _), number in values():
-            if name != "lag" or number != NO_COMMIT:
+            if number is None:
+                incomplete.add((group, topic))
+            elif name != "lag" or number != NO_COMMIT:
                 sums[group, topic] = sums.get((group, topic), 0) + number
-        sum_samples = ((list(key), number) for key, number in sums.items())
+        sum_samples = ((list(key), number) for key, number in sums.items() if key not in incomplete)
         yield _gauge(f"kafka_consumergroup_{name}_sum", f"{help_text} Sum over a topic.", labels[:2], sum_samples)
 
 
 def _group_values(
     poll: Poll, value: Callable[[Poll, str, TopicPartition], float | None]
-) -> Iterator[tuple[str, TopicPartition, float]]:
-    """Yield (group, partition, value(poll, group, partition)) for each consumer group, skipping None values.
+) -> Iterator[tuple[str, TopicPartition, float | None]]:
+    """Yield (group, partition, value(poll, group, partition)) for each consumer group.
 
     As in kafka_exporter, this covers a group's committed and assigned partitions, but only in topics for which it has
     committed an offset.
@@ -101,9 +106,7 @@ def _group_values(
         members = poll.groups[group].members
         assigned = {partition for member in members for partition in member.assignment if partition.topic in topics}
         for partition in sorted(assigned.union(offsets)):
-            number = value(poll, group, partition)
-            if number is not None:
-                yield group, partition, number
+            yield group, partition, value(poll, group, partition)
 
 
 def _committed_offset(poll: Poll, group: str, partition: TopicPartition) -> float:

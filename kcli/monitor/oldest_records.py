@@ -1,14 +1,15 @@
 """Fetches and caches the oldest unconsumed records of groups, whose timestamps give the lag in time."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import chain, zip_longest
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.offsets import Place
+from kcli.client.model.offsets import Lookup, Place
 from kcli.groups import unread_records
-from kcli.groups.plan.unread_records import KnownLog, LogPiece
+from kcli.groups.plan.unread_records import KnownLog, LogPiece, is_plausible
 from kcli.monitor import stalls
+from kcli.monitor.late_positions import AgeCheck
 from kcli.monitor.state import Poll
 
 MAX_STALLS_READ = 100  # stalled positions whose records are kept, beside those of the most lagging partitions
@@ -28,6 +29,16 @@ class OldestRecords:
     def forget_topics(self, names: Collection[str]) -> None:
         self._pieces = {place: piece for place, piece in self._pieces.items() if place[0].topic not in names}
         self._failed = {place for place in self._failed if place[0].topic not in names}
+
+    def deciding_places(self, check: AgeCheck, recent_offsets: Mapping[Lookup, int]) -> Iterator[Place]:
+        """Yield the places to read for a check. One late record decides it, so this is usually one place.
+
+        A single late offset is often a transaction's marker, and several can be a gap that compaction has left.
+        """
+        for place, count in check.late_offsets(recent_offsets).items():
+            yield place
+            if count != 1 and self._may_be_late(place, check.limit_ms):
+                return
 
     def read(self, poll: Poll, most_lagging: Iterable[Place]) -> dict[TopicPartition, list[LogPiece]]:
         """Return the pieces at these offsets and at those of stalled partitions, in ascending order.
@@ -59,6 +70,12 @@ class OldestRecords:
         turns = zip_longest(*([place for place in places if place not in chosen] for places in by_group))
         others = dict.fromkeys(place for turn in turns for place in turn if place)
         return chosen.union([*others][:MAX_STALLS_READ])
+
+    def _may_be_late(self, place: Place, limit_ms: int) -> bool:
+        if place not in self._pieces:
+            return True
+        _, since_ms = self._pieces[place].unread(place[1])
+        return since_ms is not None and is_plausible(since_ms) and since_ms < limit_ms
 
     def _has_record(self, place: Place) -> bool:
         return place in self._pieces and self._pieces[place].unread(place[1])[0] > 0

@@ -74,7 +74,9 @@ def test_live_record_view_can_be_restarted_more_often_than_the_limit_of_open_sea
 def test_the_monitor_ends_quietly_while_a_page_follows_records(browser, cluster, topic: str, tmp_path) -> None:
     with ExitStack() as tabs:
         with running_monitor(tmp_path, *cluster.options) as url:
-            reader = MonitorPage(tabs.enter_context(open_tab(browser, f"{url}#/records?name={topic}&order=live")))
+            reader = MonitorPage(tabs.enter_context(open_tab(browser, url)))
+            reader.shows("Brokers up")
+            reader.go("records", name=topic, order="live")
             reader.shows("0 new records")
         reader.shows("Stopped.", "The monitor")
 

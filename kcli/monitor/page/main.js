@@ -27,6 +27,7 @@ import { topics } from "./views/topics.js";
 const VIEWS = new Map(Object.entries({ "": overview, topics, topic, records, "dead-letters": deadLetters, groups, group, brokers, broker, cluster, security, sql, changes, alerts, moves: cluster }));
 const MENU_ENTRY = { topic: "topics", records: "topics", "dead-letters": "topics", group: "groups", broker: "brokers", moves: "cluster" };
 const RETRY_S = 1; // until the first poll has ended
+const FORBIDDEN = 403;
 const NOT_FOUND = 404;
 const byId = (id) => document.getElementById(id);
 
@@ -80,6 +81,7 @@ async function refresh() {
 
 async function showFailure(error) {
   if (error.status === NOT_FOUND) return replaceView("missing", missing(error.message));
+  if (error.status === FORBIDDEN) return replaceView("missing", heading(error.message));
   // If no poll has ever succeeded, the findings of kcli doctor say why.
   const checks = hasState || !error.status ? null : await getJson("findings").catch(() => null);
   if (!checks?.findings.length) return showError(error.message);

@@ -225,6 +225,14 @@ PROTECTION = (
         ),
     ),
     GuardBug(
+        name="monitor-shares-its-credentials",
+        file="kcli/monitor/application.py",
+        old="if cluster in self.private and not self._has_key(request):",
+        new="if False:",
+        harm="every local user reads the records of a secured cluster",
+        tests=("tests/unit/kcli/monitor/test_endpoints.py::test_data_behind_credentials_requires_the_key",),
+    ),
+    GuardBug(
         name="the-monitor-serves-any-host-name",
         file="kcli/monitor/guard.py",
         old="if hosts is not None and host.lower() not in hosts:",

@@ -41,8 +41,10 @@ def running_monitor(directory: Path, *options: str) -> Iterator[str]:
 
 def response_text(url: str, endpoint: str) -> str:
     """Return the body of a monitor API endpoint, or "" on an HTTP error, as before the first poll has finished."""
+    home, _, key = url.partition("#key=")
     try:
-        with urllib.request.urlopen(f"{url.partition('#')[0]}api/{endpoint}") as response:
+        request = urllib.request.Request(f"{home}api/{endpoint}", headers={"x-kcli-key": key})
+        with urllib.request.urlopen(request) as response:
             return response.read().decode()
     except urllib.error.HTTPError as error:
         error.close()

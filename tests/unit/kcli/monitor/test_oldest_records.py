@@ -3,6 +3,7 @@
 import pytest
 
 from kcli.errors import BrokerError, Unreachable
+from kcli.monitor.alert_rules import BEHIND, AlertRule
 from kcli.monitor.poller import Poller
 from kcli.monitor.rates import compute_state
 from kcli_protocol.errors import ErrorCode
@@ -48,6 +49,7 @@ class Monitor:
         self.world = self.script.world = FetchedWorld()
         self.script("broker 1 2\ntopic t 1:1:1 1:1:1")
         self._poller = Poller(self.world)
+        self.rules = []
 
     def behind(self, second, changes=""):
         """Change the cluster, poll it at this time, and return the seconds that each group is behind."""
@@ -55,7 +57,7 @@ class Monitor:
             self.script(line)
         self.world.fetches.clear()
         poll = self._poller.poll()._replace(clock_ms=second * 1000, at_ms=NOW_MS)
-        state = compute_state(None, poll, self._poller.read_unread_records(poll), self._poller.positions)
+        state = compute_state(None, poll, self._poller.read_unread_records(poll, self.rules), self._poller.positions)
         return {group.group: group.lag_ms and group.lag_ms // 1000 for group in state.groups}
 
 
@@ -233,3 +235,39 @@ def test_with_500_idle_groups_nothing_is_fetched_twice(monitor):
         assert monitor.behind(second * 20, f"commit g t 0 {offset}") == behind | {"g": 3600}
         fetches += monitor.world.fetches
     assert fetches == [("t-0", 190_000), ("t-0", 191_000), ("t-0", 192_000)]
+
+
+@pytest.mark.parametrize(("pattern", "limit_s", "seconds"), [(".*", 600, 3600), ("other", 600, 60), (".*", 7200, 60)])
+def test_a_rule_finds_the_late_partition_of_a_group_without_members(monitor, pattern, limit_s, seconds):
+    monitor.rules = [AlertRule(BEHIND, limit_s, group=pattern)]
+    assert monitor.behind(0, UNEVEN.replace(GROUP, "group g Classic consumer Empty")) == {"g": seconds}
+
+
+def test_a_group_that_is_late_in_many_partitions_costs_one_fetch(monitor):
+    monitor.rules = [AlertRule(BEHIND, 30)]
+    assert monitor.behind(0, wide_group("wide", 200).replace(" 0 2 ", " 0 9 ")) == {"wide": 60}
+    assert len(monitor.world.fetches) == 1
+
+
+@pytest.mark.parametrize(("markers", "polls"), [(1, 1), (2, 2)])
+def test_late_markers_hide_no_late_record(monitor, markers, polls):
+    monitor.rules = [AlertRule(BEHIND, 600)]
+    monitor.world.markers = {("z-0", 1), ("z-0", 2)}
+    monitor.script(f"topic z 1:1:1\nlog z 0 0 {1 + markers} {HOUR_AGO}")
+    monitor.script(f"{UNEVEN}\ncommit g t 0 4\ncommit g z 0 1\nmember g n z:0")
+    assert [monitor.behind(second) for second in range(polls)][-1] == {"g": 3600}
+
+
+def test_a_dropped_topic_hides_no_late_partition(monitor):
+    monitor.rules = [AlertRule(BEHIND, 600)]
+    retired = f"topic retired 1:1:1\nlog retired 0 0 50 {HOUR_AGO - 1_000_000}\ncommit g retired 0 1"
+    assert monitor.behind(0, f"{UNEVEN}\n{retired}") == {"g": 3600}
+
+
+def test_a_failed_lookup_does_not_fail_the_poll(monitor):
+    def unreachable(lookups):
+        raise Unreachable("Broker 1 does not respond")
+
+    monitor.rules = [AlertRule(BEHIND, 600)]
+    monitor.world.look_up_offsets = unreachable
+    assert monitor.behind(0, UNEVEN) == {"g": 60}
