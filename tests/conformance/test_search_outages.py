@@ -37,8 +37,8 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture
 def kcli(cluster, calls, tmp_path):
-    def call(line):
-        words = [*line.split(), "--bootstrap-server", cluster.bootstrap]
+    def call(line, *first_words):
+        words = [*first_words, *line.split(), "--bootstrap-server", cluster.bootstrap]
         result = calls.kcli(words, b"", tmp_path, environment={"XDG_STATE_HOME": str(tmp_path)})
         return result.returncode, result.stdout, result.stderr.decode()
 
@@ -79,8 +79,33 @@ def test_a_replay_that_reaches_its_limit_before_the_record_succeeds(cluster, kcl
         assert kcli(f"dead-letters replay {source} --grep 42 --max 1")[0] == 0
 
 
-def test_a_replay_reports_an_unknown_schema_and_continues(cluster, kcli, source, target):
-    produce(cluster.bootstrap, source, [b"\0\0\0\0\x63\x54"])
+def test_a_replay_stops_at_an_unknown_schema_until_it_compares_only_bytes(cluster, kcli, source, target):
+    produce(
+        cluster.bootstrap,
+        source,
+        [b"\0\0\0\0\x63\x54", b"last 42"],
+        partition=1,
+        headers={"__connect.errors.topic": target},
+    )
+    line = f"dead-letters replay {source} --grep 42"
+    code, _, messages = kcli(line)
+    assert (code, values(cluster, target)) == (1, MATCHES)
+    assert "the schema registry has no schema 99." in messages
+    assert ONLY_BYTES in messages
+    assert (kcli(f"{line} {ONLY_BYTES}")[0], values(cluster, target)) == (0, [*MATCHES, b"last 42"])
+
+
+def test_a_query_prints_its_result_and_fails_if_a_schema_is_unknown(cluster, kcli, target):
+    pytest.importorskip("duckdb")
+    produce(cluster.bootstrap, target, [b"\0\0\0\0\x63\x54", AVRO_42])
+    query = ["sql", f"SELECT count(*) + 100 FROM \"{target}\" WHERE value::VARCHAR = '42'"]
+    code, output, messages = kcli("", *query)
+    assert (code, b"101" in output, "The result may be incomplete" in messages) == (1, True, True)
+    assert kcli(ONLY_BYTES, *query)[0] == 0
+
+
+def test_a_replay_reports_a_number_that_begins_like_an_unknown_id_and_continues(cluster, kcli, source, target):
+    produce(cluster.bootstrap, source, [(99 << 24).to_bytes(8)])
     code, _, messages = kcli(f"dead-letters replay {source} --grep 42")
     assert (code, values(cluster, target)) == (0, MATCHES)
     assert messages == "Some values were not decoded: the schema registry has no schema 99.\n"
@@ -96,9 +121,9 @@ def test_a_group_prints_each_match_once_over_two_runs(cluster, kcli, source):
 
 
 @pytest.mark.parametrize("command", ["consume --until latest", "dead-letters"])
-def test_a_search_that_only_reads_fails_if_it_finds_nothing(cluster, kcli, source, command):
+def test_a_search_that_only_reads_fails_even_if_it_finds_something(cluster, kcli, source, command):
     with cluster.fault("SchemaRegistry", error=500):
-        assert [kcli(f"{command} {source} --grep {text}")[0] for text in ("42", "43")] == [0, 1]
+        assert [kcli(f"{command} {source} --grep {text}")[0] for text in ("42", "43")] == [1, 1]
 
 
 @pytest.mark.long

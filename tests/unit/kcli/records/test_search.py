@@ -64,8 +64,39 @@ def test_a_match_in_the_decoded_key_needs_no_schema_for_the_value(schemas):
     assert run(search, b"\0\0\0\0\2\0", key=AVRO_42) == ([0], 1, None)
 
 
-def test_unknown_schemas_and_corrupt_values_end_no_search(schemas):
-    assert run(search_for_42(schemas), b"\0\0\0\0\x63\x54", AVRO_42[:-1], AVRO_42) == ([2], 3, None)
+def test_false_ids_and_corrupt_values_end_no_search(schemas):
+    false_ids = [TIMESTAMP_KEY, TIMESTAMP_KEY * 2, KEY_WITH_ID_200000, bytes(6)]
+    assert run(search_for_42(schemas), *false_ids, AVRO_42[:-1], AVRO_42) == ([5], 6, None)
+
+
+@pytest.mark.parametrize("schema_id", [2, 100_001, 1 << 17])
+def test_an_unknown_common_id_may_be_hidden_and_ends_a_strict_search(schemas, schema_id):
+    offsets, end, undecided = run(search_for_42(schemas), AVRO_42, b"\0" + schema_id.to_bytes(4) + b"\x54", AVRO_42)
+    assert (offsets, end, undecided.retry) == ([0], 1, None)
+    assert undecided.message.endswith(f"the schema registry has no schema {schema_id}.")
+
+
+def test_an_unknown_common_id_fails_a_search_that_only_reads(schemas):
+    warnings = []
+    search = search_for_42(schemas, is_strict=False, warn=warnings.append)
+    assert run(search, b"\0\0\0\0\x63\x54", AVRO_42) == ([1], 2, None)
+    assert warnings == [search.failure.message]
+
+
+@pytest.mark.parametrize(
+    ("failure", "key", "lacks_schemas"),
+    [
+        (None, TIMESTAMP_KEY, False),
+        (None, b"\0\0\0\0\x63\x54", True),
+        (DENIED, UUID_LIKE_A_FRAME, False),
+        (DENIED, KEY_WITH_ID_200000, True),
+        (DOWN, UUID_LIKE_A_FRAME, True),
+    ],
+)
+def test_a_decoder_knows_whether_it_has_lacked_a_schema(schemas, failure, key, lacks_schemas):
+    schemas.failure = failure
+    decoder = RecordDecoder(lambda: schemas)
+    assert (decoder.key(key), decoder.lacks_schemas) == (None, lacks_schemas)
 
 
 @pytest.mark.parametrize("unknown_id_status", [403, 404])
