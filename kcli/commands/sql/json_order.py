@@ -1,12 +1,13 @@
 """Rejects a statement that would sort JSON numbers as strings, as DuckDB does: 9 would be greater than 100.
 
 `column_types` prevents this for the fields of topics. This module finds the other cases by querying DuckDB: the results
-of -> and ->>, and the JSON columns of tables that earlier statements have created.
+of -> and ->>, structs and lists that contain JSON, and the JSON columns of tables that earlier statements have created.
 """
 
 from collections.abc import Collection, Iterator
 
 import duckdb
+from duckdb.sqltypes import DuckDBPyType
 from sqlglot import exp
 
 from kcli.commands.sql.database import Database
@@ -34,12 +35,19 @@ def check_order(database: Database, tree: exp.Expr, tables: Collection[str]) -> 
         # As the argument of a function, sqlglot takes column->'key' for a lambda.
         arrow.replace(exp.JSONExtract(this=exp.Column(this=arrow.expressions[0]), expression=arrow.this))
     for operand in _ordered_operands(tree):
-        if (query := _values_of(operand)) and _has_json_numbers(database, query):
-            typed = printable(operand.sql("duckdb"))
+        query = _values_of(operand)
+        if query is None or (path := _path_of_json_numbers(database, query)) is None:
+            continue
+        typed = printable(operand.sql("duckdb"))
+        if path or operand.is_star or operand.find(exp.Columns) or isinstance(operand, exp.PositionalColumn):
             raise Failure(
-                f"{typed} comes from JSON, so SQL would compare its numbers as strings.",
-                f"Use TRY_CAST({typed} AS DOUBLE) to compare numbers, or ({typed})::VARCHAR to compare strings.",
+                f"{typed}{printable(path)} has mixed types, so SQL would compare its numbers as strings.",
+                "Name the fields to compare, and use TRY_CAST(FIELD AS DOUBLE) for that one.",
             )
+        raise Failure(
+            f"{typed} comes from JSON, so SQL would compare its numbers as strings.",
+            f"Use TRY_CAST({typed} AS DOUBLE) to compare numbers, or ({typed})::VARCHAR to compare strings.",
+        )
 
 
 def _ordered_operands(tree: exp.Expr) -> Iterator[exp.Expr]:
@@ -64,6 +72,12 @@ def _sort_keys(ordered: exp.Ordered) -> list[exp.Expr]:
     query = ordered.parent and ordered.parent.parent
     if not isinstance(query, exp.Select):
         return [ordered.this]
+    key = ordered.this
+    if query.is_star and (key.is_int or isinstance(key, exp.PositionalColumn)):
+        # Which column has this number is known only to DuckDB.
+        position = exp.PositionalColumn(this=key.copy() if key.is_int else key.this.copy())
+        position.parent = ordered
+        return [position]
     aliases = {column.alias.lower(): column for column in query.selects if column.alias}
     return [
         aliases.get(key.name.lower(), key) if isinstance(key, exp.Column) and not key.table else key
@@ -72,7 +86,7 @@ def _sort_keys(ordered: exp.Ordered) -> list[exp.Expr]:
 
 
 def _values_of(operand: exp.Expr) -> str | None:
-    """Return SQL that selects `operand` as column `item` from the rows that its enclosing SELECT reads.
+    """Return SQL that selects `operand` from the rows that its enclosing SELECT reads.
 
     Return None if `operand` has no enclosing SELECT.
     """
@@ -82,7 +96,9 @@ def _values_of(operand: exp.Expr) -> str | None:
     value = operand.copy()
     if isinstance(value, exp.JSONExtractScalar):
         value = exp.JSONExtract(this=value.this, expression=value.expression)
-    query = exp.select(exp.paren(value).as_("item"))
+    is_position = isinstance(value, exp.PositionalColumn) and isinstance(operand.parent, exp.Ordered)
+    columns = select.copy().selects if is_position else [value if value.is_star else exp.paren(value)]
+    query = exp.select(*columns)
     clauses = select.copy().args
     for clause in ("from_", "joins", "laterals"):
         query.set(clause, clauses.get(clause))
@@ -94,13 +110,31 @@ def _values_of(operand: exp.Expr) -> str | None:
         definitions[:0] = [cte.copy() for cte in scope.ctes]
         scope = scope.find_ancestor(exp.Query)
     query.set("with_", exp.With(expressions=definitions) if definitions else None)
-    return query.sql("duckdb")
+    return f"SELECT {value.sql('duckdb')} FROM ({query.sql('duckdb')})" if is_position else query.sql("duckdb")
 
 
-def _has_json_numbers(database: Database, query: str) -> bool:
+def _path_of_json_numbers(database: Database, query: str) -> str | None:
+    """Return where the columns of a query have JSON numbers, such as `.price`; empty for a column itself."""
     try:
-        ((_, column_type, *_),) = database.execute(f"DESCRIBE {query}").fetchall()
-    except (duckdb.BinderException, duckdb.CatalogException, duckdb.ParserException, ValueError):
+        column_types = database.sql(query).types
+    except (duckdb.BinderException, duckdb.CatalogException, duckdb.ParserException):
         # The operand is invalid outside of its context, or the statement has an error, which is reported when it runs.
-        return False
-    return column_type == "JSON" and database.execute(_HAS_NUMBERS.format(query)).fetchall() == [(True,)]
+        return None
+    for number, column_type in enumerate(column_types, start=1):
+        for path, items in _json_items(f"SELECT #{number} AS item FROM ({query})", column_type):
+            if database.execute(_HAS_NUMBERS.format(items)).fetchall() == [(True,)]:
+                return path
+    return None
+
+
+def _json_items(items: str, item_type: DuckDBPyType, path: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the path of each JSON value inside the column `item` of the query `items`, and a query that selects it."""
+    if str(item_type) == "JSON":
+        yield path, items
+    elif item_type.id in ("struct", "list", "map"):
+        for number, (name, child) in enumerate(item_type.children, start=1):
+            assert isinstance(child, DuckDBPyType)
+            expression = {"list": "unnest(item)", "map": f"unnest(map_{name}s(item))"}.get(item_type.id)
+            field = f"struct_extract_at(item, {number})"
+            step = f".{name}" if expression is None else ""
+            yield from _json_items(f"SELECT {expression or field} AS item FROM ({items})", child, path + step)

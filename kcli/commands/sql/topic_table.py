@@ -100,16 +100,20 @@ class TopicTable:
         has_fields = declares_fields and (contents.documents > 0 or not any(contents))
         if contents.is_binary and not has_fields:
             return TypedColumn(f"coalesce({binary}, encode({text}))")
+        any_text = f"coalesce({text}, {binary}::VARCHAR)"
         if not (contents.is_nested or has_fields):
-            any_text = f"coalesce({text}, {binary}::VARCHAR)"
             values = self._stored_values(f"to_json({any_text})")
             chooser = TypeChooser(self._topic, part, values, typing)
             sql_type = chooser.of_texts(declared if any(is_scalar) else [])
             return TypedColumn(any_text if sql_type == TEXT else _converted(values, sql_type), chooser.warnings)
+        misfits = contents.texts + contents.binaries
+        if misfits and not typing.usage.may_need_fields:
+            warning = f"{part} of {self._topic} is not always a JSON object or array, so its type is JSON."
+            return TypedColumn(f"CASE WHEN {is_document} THEN json({text}) ELSE to_json({any_text}) END", [warning])
         values = self._stored_values(f"(CASE WHEN {is_document} THEN {text} END)")
         chooser = TypeChooser(self._topic, part, values, typing)
         expression = _converted(values, chooser.of_documents(declared, self._fields[part]))
-        if misfits := contents.texts + contents.binaries:
+        if misfits:
             chooser.warnings.append(
                 f"{part} is NULL for {count_of(misfits, 'record')} of {self._topic} without a JSON object or array. "
                 f"The column {part}_bytes has the bytes."

@@ -8,7 +8,7 @@ import random
 
 import pytest
 
-from kcli.commands.sql import database, plan
+from kcli.commands.sql import database, json_order, plan
 from kcli.commands.sql.column_types import Typing
 from kcli.commands.sql.record_columns import to_arrow
 from kcli.commands.sql.topic_schemas import TopicSchemas
@@ -65,6 +65,7 @@ class Topic:
         declared = {"t": {"value": schemas.declared("t", "value", self._named)}}
         self.warnings = publish_for(self._duck, statement, {"t": table}, declared, Typing(needs.usage))
         self.warnings += schemas.problems
+        json_order.check_order(self._duck, plan.parse(statement), ["t"])
         return self._duck.execute(statement).fetchall()
 
     def types(self):
@@ -167,8 +168,6 @@ def test_nan_in_an_avro_double_field_stays_a_double(topic):
         ("int", 100, "double", 9.5, "DOUBLE", 100),
         (decimal_type(5, 1), "1000.5", decimal_type(4, 3), "9.125", "DECIMAL(7,3)", 1000.5),
         ("long", 10**18, decimal_type(4, 2), "9.25", "DECIMAL(21,2)", 10**18),
-        ("string", "100.25", decimal_type(4, 2), "9.25", "JSON", 100.25),
-        ("long", 100, "string", "9", "JSON", 100),
     ],
 )
 def test_field_with_different_types_across_versions_gets_a_common_type(
@@ -179,6 +178,16 @@ def test_field_with_different_types_across_versions_gets_a_common_type(
     topic.write(record(amount=new_type, new=MILLIS))
     assert topic.types() == {"amount": sql_type, "new": "TIMESTAMP WITH TIME ZONE", "old": "BIGINT"}
     assert (topic.query("SELECT max(value.amount) FROM t"), topic.warnings) == ([(largest,)], [])
+
+
+@pytest.mark.parametrize(("kind", "number"), [(decimal_type(4, 2), "9.25"), ("long", 9)])
+def test_a_declared_string_is_never_compared_as_a_number(topic, kind, number):
+    topic.write(record(version="string"), {"version": "1.1"}, {"version": "1.10"})
+    topic.write(record(version=kind), {"version": number})
+    assert topic.types() == {"version": "JSON"}
+    with pytest.raises(Failure, match=r"value\.version of t has mixed types"):
+        topic.query("SELECT value.version FROM t GROUP BY 1 ORDER BY 1")
+    assert topic.query("SELECT max(TRY_CAST(value.version AS DOUBLE)) FROM t") == [(float(number),)]
 
 
 def test_a_decimal_is_rounded_only_if_its_values_have_too_many_digits(topic):
@@ -213,10 +222,15 @@ def test_timestamps_also_work_as_strings_and_maps_as_objects(topic, expression, 
     assert topic.query(f"SELECT {expression} FROM t") == [(expected,)]
 
 
-def test_values_that_do_not_fit_their_type_become_null_with_a_warning(topic):
+@pytest.mark.parametrize("condition", ["< now()", "= '1970-01-01T00:00:00Z'", "IN ('1970-01-01 00:00')"])
+def test_times_that_do_not_fit_their_type_are_kept_and_compared_only_with_a_cast(topic, condition):
     topic.write(record(end=MILLIS), {"end": 0}, {"end": 2**63 - 1})
-    assert topic.query("SELECT epoch_ms(value.end) FROM t") == [(0,), (None,)]
-    assert topic.warnings == ["value.end of t is NULL for 1 value that is not a valid time."]
+    assert topic.query("SELECT count(value.end) FROM t") == [(2,)]
+    with pytest.raises(Failure, match="not valid times") as refusal:
+        topic.query(f"SELECT count(*) FROM t WHERE value.end {condition}")
+    cast = "TRY_CAST(value.end AS TIMESTAMPTZ)"
+    assert cast in refusal.value.advice
+    assert topic.query(f"SELECT count(*) FROM t WHERE {cast} {condition}") == [(1,)]
     assert topic.query("SELECT value.end::VARCHAR FROM t")[1] == (str(2**63 - 1),)
 
 
@@ -255,10 +269,26 @@ def test_column_types_are_inferred_from_records_if_the_registry_is_down(topic):
         "SELECT value.amount FROM t WHERE value.amount > 50",
     ],
 )
-def test_numeric_use_of_a_mixed_json_field_treats_non_numbers_as_null_and_warns(topic, statement):
-    topic.write_json(*({"amount": amount} for amount in (9.5, "100.25", "n/a", None, 20)))
-    assert topic.query(statement) == [(100.25,)]
-    assert topic.warnings == ["value.amount of t is NULL for 1 value that is not a valid number."]
+def test_a_field_is_compared_as_a_number_only_if_all_its_values_are_numbers(topic, statement):
+    topic.write_json(*({"amount": amount} for amount in (9.5, "100.25", None, 20)))
+    assert (topic.query(statement), topic.warnings) == ([(100.25,)], [])
+    with pytest.raises(Failure, match=r"value\.amount of t has mixed types"):
+        topic.write_json({"amount": "1,000"}).query(statement)
+    assert topic.query("SELECT max(TRY_CAST(value.amount AS DOUBLE)), count(value.amount) FROM t") == [(100.25, 4)]
+
+
+def test_numbers_beside_a_string_are_not_added_up(topic, duck):
+    with pytest.raises(Failure, match=r"value of t has mixed types"):
+        topic.write_json(9, 10, "n/a").query("SELECT sum(value) FROM t")
+    with pytest.raises(Failure, match=r"value\.amount of t has mixed types"):
+        Topic(duck).write_json({"amount": 1}, {"amount": "n/a"}).query("SELECT sum(value.amount) FROM t")
+
+
+@pytest.mark.parametrize("statement", ["SELECT * FROM t", "SELECT value FROM t WHERE value IS NOT NULL"])
+def test_a_record_of_another_format_is_kept_if_the_statement_needs_no_field(topic, statement):
+    topic.write_json({"id": 1}, {"id": 2}, 3)
+    assert topic.query(statement) == [('{"id":1}',), ('{"id":2}',), ('"3"',)]
+    assert topic.query("SELECT value.id FROM t") == [(1,), (2,), (None,)]
 
 
 def test_sql_max_compares_record_values_numerically_if_they_are_json_numbers(topic):
@@ -340,13 +370,14 @@ def test_a_message_without_records_types_only_the_fields_that_the_others_lack(to
     assert topic.warnings == []
 
 
-def test_a_decimal_that_shares_its_column_with_a_double_is_rounded_with_a_warning(topic):
+def test_a_decimal_that_shares_its_column_with_a_double_is_exact_if_a_decimal_can_hold_both(topic):
     topic.write(TWO_MESSAGES, *ORDERS, schema_type=PROTOBUF)
     topic.write(TWO_MESSAGES, {"amount": 0.5}, schema_type=PROTOBUF, message="Refund")
+    assert topic.query("SELECT sum(value.amount) FROM t") == [(decimal.Decimal("12345678901234568.49"),)]
+    assert topic.warnings == []
+    topic.write(TWO_MESSAGES, {"amount": 1e40}, schema_type=PROTOBUF, message="Refund")
     assert topic.query("SELECT min(value.amount) FROM t") == [(0.1,)]
-    assert topic.warnings == [
-        "value.amount of t is rounded to a DOUBLE, because another message or version has that type for it."
-    ]
+    assert topic.warnings == ["value.amount of t is rounded to a DOUBLE: a DECIMAL has only 38 digits."]
 
 
 @pytest.mark.parametrize(("kind", "scalar"), [("long", 7), (MILLIS, "2026-01-31T12:30:00.000Z")])
@@ -359,45 +390,66 @@ def test_a_union_with_a_number_or_a_time_keeps_its_records(topic, kind, scalar):
 @pytest.mark.parametrize(
     ("statement", "result"),
     [
-        ("SELECT sum(value.buyer) FROM t", 16),
-        ("SELECT count(*) FROM t JOIN range(8) r(id) ON value.buyer = r.id", 1),
-        ("WITH sales(id) AS (SELECT value.buyer FROM t) SELECT max(id) FROM sales", 9),
+        ("SELECT sum({}) FROM t", 16),
+        ("SELECT count(*) FROM t JOIN range(8) r(id) ON {} <= r.id", 1),
+        ("WITH sales(id) AS (SELECT {} FROM t) SELECT max(id) FROM sales", 9),
     ],
 )
-def test_a_statement_can_calculate_with_the_numbers_of_a_union(topic, statement, result):
+def test_a_statement_needs_a_cast_to_calculate_with_the_numbers_of_a_union(topic, statement, result):
     buyers = (7, 9, *[{"name": "ann"}] * 3)
     topic.write(record(buyer=["long", record("Guest", name="string")]), *({"buyer": buyer} for buyer in buyers))
-    assert topic.query(statement) == [(result,)]
-    assert topic.warnings == ["value.buyer of t is NULL for 3 values that are not a valid number."]
+    with pytest.raises(Failure, match="SQL would compare its numbers as strings"):
+        topic.query(statement.format("value.buyer"))
+    assert topic.query(statement.format("TRY_CAST(value.buyer AS DOUBLE)")) == [(result,)]
+
+
+@pytest.fixture
+def sales(topic):
+    schema = record(buyer=["long", record("Guest", name="string")], id="int")
+    return topic.write(schema, *({"buyer": buyer, "id": 1} for buyer in (10, 9, {"name": "ann"})))
 
 
 @pytest.mark.parametrize(
-    ("statement", "keeps_records"),
+    "statement",
     [
-        ("FROM t", True),
-        ("SELECT value.* FROM t LIMIT 5", True),
-        ("SELECT value.buyer AS b, value.id + 1 AS n FROM t WHERE value.id > 0 ORDER BY value.id, n", True),
-        ("SELECT value.* FROM t ORDER BY 1", False),
-        ("SELECT value.* FROM t ORDER BY #1", False),
-        ("SELECT value.* FROM t ORDER BY ALL", False),
-        ("SELECT value.* FROM t ORDER BY value.buyer", False),
-        ("SELECT * FROM t ORDER BY value", False),
-        ("SELECT * FROM t ORDER BY t", False),
-        ("SELECT * FROM t AS s(v) ORDER BY v", False),
-        ("SELECT value AS v FROM t ORDER BY v", False),
-        ("SELECT value FROM t WHERE value['buyer'] > 9", False),
-        ("SELECT DISTINCT value FROM t", False),
-        ("SELECT max(value) FROM t", False),
-        ("SELECT max(COLUMNS('val.*')) FROM t", False),
-        ("SELECT * FROM (FROM t)", False),
-        ("CREATE OR REPLACE TEMP TABLE sales AS SELECT * FROM t", False),
-        ("COPY (SELECT value.buyer FROM t) TO '{directory}/sales.csv'", False),
+        "FROM t",
+        "SELECT value.* FROM t LIMIT 5",
+        "SELECT value.* FROM t ORDER BY 2",
+        "SELECT value.buyer AS b, value.id + 1 AS n FROM t WHERE value.id > 0 ORDER BY value.id, n",
+        "SELECT DISTINCT value FROM t",
+        "SELECT * FROM (FROM t)",
     ],
 )
-def test_a_union_is_json_only_if_a_plain_select_merely_shows_it(topic, tmp_path, statement, keeps_records):
-    schema = record(buyer=["long", record("Guest", name="string")], id="int")
-    topic.write(schema, *({"buyer": buyer, "id": 1} for buyer in (10, 9, {"name": "ann"})))
-    rows = topic.query(statement.format(directory=tmp_path))
-    assert ("ann" in str(rows)) == keeps_records
-    null_warning = "value.buyer of t is NULL for 1 value that is not a valid number."
-    assert topic.warnings == ([] if keeps_records else [null_warning])
+def test_a_statement_that_does_not_compare_a_union_keeps_its_records(sales, statement):
+    assert ("ann" in str(sales.query(statement)), sales.warnings) == (True, [])
+
+
+def test_a_union_is_stored_and_exported_with_its_records(sales, duck, tmp_path):
+    sales.query("CREATE OR REPLACE TEMP TABLE sales AS SELECT * FROM t")
+    assert duck.execute("SELECT count(value.buyer) FROM sales").fetchall() == [(3,)]
+    sales.query(f"COPY (SELECT value.buyer FROM t) TO '{tmp_path}/sales.csv'")
+    assert "ann" in (tmp_path / "sales.csv").read_text()
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "SELECT value.* FROM t ORDER BY 1",
+        "SELECT value.* FROM t ORDER BY #1",
+        "SELECT value.* FROM t ORDER BY ALL",
+        "SELECT value.* FROM t ORDER BY value.buyer",
+        "SELECT * FROM t ORDER BY value",
+        "SELECT * FROM t ORDER BY t",
+        "SELECT * FROM t AS s(v) ORDER BY v",
+        "SELECT value AS v FROM t ORDER BY v",
+        "SELECT value FROM t WHERE value['buyer'] > 9",
+        "SELECT max(value) FROM t",
+        "SELECT value FROM t ORDER BY (SELECT value)",
+        "SELECT max([value.buyer]) FROM t",
+        "SELECT max(MAP {'a': value.buyer}) FROM t",
+        "SELECT max(COLUMNS('val.*')) FROM t",
+    ],
+)
+def test_the_numbers_of_a_union_are_never_sorted_as_strings(sales, statement):
+    with pytest.raises(Failure, match="SQL would compare its numbers as strings"):
+        sales.query(statement)
