@@ -38,7 +38,13 @@ EXAMPLES = """
 @click.option(
     "--read-to-end",
     is_flag=True,
-    help="Keep reading after the end of a time range, to find records with out-of-order timestamps.",
+    help="Look for late records after a time range even if the topic uses LogAppendTime. "
+    "Other topics are always read to the end.",
+)
+@click.option(
+    "--no-read-to-end",
+    is_flag=True,
+    help="Stop reading one minute after a time range. This is faster, but misses records that arrived later.",
 )
 @click.option("--max-size", metavar="SIZE", help="Reject statements that would read more than this, such as 500MB.")
 @range_options.limit_rate

@@ -133,12 +133,13 @@ def parse_bytes(option: str, text: str | None) -> int | None:
     return count
 
 
-def confirm_size(estimate: Estimate, *, yes: bool) -> None:
-    """Prompt a user at a terminal before more than LARGE_BYTES are read.
+def confirm_size(estimate: Estimate, *, yes: bool, advice: Sequence[str] = ()) -> None:
+    """Prompt a user at a terminal before more than LARGE_BYTES are read. `advice` says how to read less.
 
     Raises ConfigurationError if the user declines.
     """
     if estimate.bytes > LARGE_BYTES:
         # Passing `where` marks this as a prompt that is not about a change.
         question = f"Read {describe_size(estimate)}?"
-        confirmation.confirm(confirmation.Prompt((), question, yes, Caller.SCRIPT, where=cluster_names.current()))
+        where = cluster_names.current()
+        confirmation.confirm(confirmation.Prompt(advice, question, yes, Caller.SCRIPT, is_warning=True, where=where))
