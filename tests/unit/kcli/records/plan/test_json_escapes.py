@@ -28,7 +28,7 @@ def serializer(*, only_ascii=False, as_unicode="", slash="/", digits=str.lower):
     return lambda text: f'"{"".join(map(escape, text))}"'
 
 
-# All but Python's are imitations.
+# All but Python's are imitations. The last escapes what no usual serializer does.
 SERIALIZERS = {
     "Python": json.dumps,
     "Node.js": serializer(),
@@ -36,6 +36,7 @@ SERIALIZERS = {
     "Gson": serializer(as_unicode="&<>='\u2028"),
     "PHP": serializer(only_ascii=True, slash="\\/"),
     ".NET": serializer(only_ascii=True, as_unicode="&<>'+`\"", digits=str.upper),
+    "needless": serializer(as_unicode="Z -ö"),
 }
 
 
@@ -100,7 +101,7 @@ def test_the_filter_equals_decoding_and_then_searching(seed, characters):
 
 @pytest.mark.parametrize("seed", seeds(3, thorough=200))
 def test_the_filter_misses_no_string_with_quotes(seed):
-    """It may find more: a quote also matches the end of a string, and a string with quotes counts as JSON."""
+    """It may find more: a quote also matches the end of a string, and a string may only look like JSON."""
     for actual, expected, _ in random_searches(seed, CHARACTERS + '"\\' * 4):
         assert set(actual) >= set(expected)
 
@@ -161,3 +162,45 @@ def test_each_level_of_escapes_gives_one_form():
 )
 def test_json_is_found_within_a_message_and_in_a_document_that_is_cut_off(value):
     assert matches([value], "Müller") == [value]
+
+
+@pytest.mark.parametrize("digits", [str.lower, str.upper])
+def test_every_printable_character_is_found_as_an_escape(digits):
+    for character in map(chr, range(0x20, 0x7F)):
+        document = f'{{"v":"x\\u00{digits(f"{ord(character):x}")}y"}}'
+        assert matches([document, '{"v":"xy"}'], f"x{character}y") == [document]
+
+
+def test_escaped_letters_are_found_in_any_case_and_in_fragments():
+    ann, about_the_escape = r'{"name":"\u0041nn"}', r'{"name":"\\u0041nn"}'
+    nested = json.dumps({"body": ann})
+    documents = [ann, about_the_escape, nested]
+    assert matches(documents, "ANN", ignore_case=True) == [ann, nested]
+    assert matches(documents, '"name": "Ann"') == [ann]
+
+
+@pytest.mark.parametrize("text", [r'"C:\new"', r'open: "C:\new"', r'[INFO] "C:\new"'])
+def test_a_quoted_path_in_a_string_is_unescaped_only_once(text):
+    document = json.dumps({"dir": text})
+    assert (matches([document], "\n"), matches([document], "C:\\new")) == ([], [document])
+
+
+def test_an_array_in_a_string_is_unescaped_again():
+    document = json.dumps({"names": json.dumps([[1], "Müller"])})
+    assert matches([document], "Müller") == [document]
+
+
+@pytest.mark.parametrize(
+    ("pattern", "key", "is_selected"),
+    [
+        ("M.ller", "Müller", True),
+        (r"\w+", "Müller", True),
+        ("M..ller", "Müller", True),
+        ("M.ller", "Mueller", False),
+        ("ü?Miller", "Miller", True),
+        ('"M.ller"', r'"M\u00fcller"', True),
+        ("CORP.om", r"CORP\tom", False),
+    ],
+)
+def test_a_key_pattern_matches_bytes_or_characters(pattern, key, is_selected):
+    assert record_filter(key_expression=pattern).selects(Record(0, 0, key.encode(), None)) == is_selected
