@@ -36,7 +36,7 @@ def create_token(host: str, options: Mapping[str, str]) -> Token:
             "Install it with kcli: pipx inject kcli-kafka aws-msk-iam-sasl-signer-python, or kcli-kafka[msk] by pip.",
         ) from error
     has_role = bool(options.get("awsRoleArn"))
-    session = Session(profile=None if has_role else options.get("awsProfileName") or None)
+    session = Session(profile=options.get("awsProfileName") or None)
 
     class ConfiguredCredentials(CredentialProvider):  # type: ignore[misc]
         def load(self) -> Any:

@@ -1,11 +1,14 @@
 """Finds the options that can choose a client's identity in Amazon's and Strimzi's libraries, but that kcli ignores.
 
-Each function yields warnings. They name options and variables, but never their values, which may be secrets.
+An option with which Java's clients authenticate as somebody else is an error, and any other gets a warning. Both name
+options and variables, but never their values, which may be secrets.
 Source: aws-msk-iam-auth 2.3.6; JaasClientOauthLoginCallbackHandler and Config of strimzi-kafka-oauth.
 """
 
 import re
 from collections.abc import Iterator, Mapping
+
+from kcli.errors import ConfigurationError
 
 Texts = Mapping[str, str]
 ROLE_KEYS = ("awsRoleAccessKeyId", "awsRoleSecretAccessKey")
@@ -18,9 +21,9 @@ STRIMZI_UNSUPPORTED = (
     "oauth.client.assertion.location",
     "oauth.client.assertion.type",
 )
+STRIMZI_TOKENS = ("oauth.access.token", "oauth.access.token.location")
 STRIMZI_IDENTITY = (
-    "oauth.access.token",
-    "oauth.access.token.location",
+    *STRIMZI_TOKENS,
     "oauth.refresh.token",
     "oauth.token.endpoint.uri",
     "oauth.client.id",
@@ -32,11 +35,18 @@ STRIMZI_IDENTITY = (
 )
 
 
+def check_amazon_identity(options: Texts) -> None:
+    """Raise ConfigurationError if the options choose two identities."""
+    if options.get("awsRoleArn") and options.get("awsProfileName"):
+        raise ConfigurationError(
+            "The JAAS entry has both awsProfileName and awsRoleArn, and Kafka's tools would ignore the role",
+            "Remove one. To assume the role with a profile's credentials, put the profile in AWS_PROFILE.",
+        )
+
+
 def amazon_warnings(configs: Texts, options: Texts) -> Iterator[str]:
     has_role = bool(options.get("awsRoleArn"))
     has_profile = bool(options.get("awsProfileName"))
-    if has_role and has_profile:
-        yield "kcli ignores awsProfileName, and assumes awsRoleArn. Kafka's tools do the opposite, so remove one."
     keys = [name for name in (*ROLE_KEYS, "awsRoleSessionToken") if options.get(name)]
     missing_options = [name for name in ("awsRoleArn", *ROLE_KEYS) if not options.get(name)]
     if keys and missing_options:
@@ -58,18 +68,27 @@ def strimzi_warnings(options: Texts) -> Iterator[str]:
         yield f"kcli ignores {GRANT_TYPE}: with a client secret, it requests the grant client_credentials."
 
 
-def strimzi_override_warnings(options: Texts, environment: Texts) -> Iterator[str]:
-    """In Strimzi's library, Java's system properties and environment variables override the JAAS entry."""
+def check_strimzi_identity(options: Texts, environment: Texts) -> None:
+    """Raise ConfigurationError if the environment would give Java's clients another identity than the JAAS entry.
+
+    In Strimzi's library, Java's system properties and then environment variables override the entry.
+    """
     system_properties = dict(re.findall(r"""-D(oauth\.[\w.]+)=["']?([^\s"']*)""", environment.get("KAFKA_OPTS", "")))
     extensions = [name for name in options if name.startswith("oauth.sasl.extension.")]
     sources: list[str] = []
-    for name in (*STRIMZI_IDENTITY, *extensions):
+    has_token = any(map(options.get, STRIMZI_TOKENS))  # then no token is requested
+    for name in (*(STRIMZI_TOKENS if has_token else STRIMZI_IDENTITY), *extensions):
         variable = name.upper().replace(".", "_")
         overrides = {
             f"-D{name} in KAFKA_OPTS": system_properties.get(name),
             f"the variable {variable}": environment.get(variable),
             f"the variable {name}": environment.get(name),
         }
-        sources += (source for source, value in overrides.items() if value and value != options.get(name))
+        source = next(filter(overrides.get, overrides), None)
+        if source and overrides[source] != options.get(name):
+            sources.append(source)
     if sources:
-        yield f"Unlike Kafka's tools, kcli ignores {', '.join(sources)}. Put the values in the JAAS entry."
+        raise ConfigurationError(
+            f"In Kafka's tools, {', '.join(sources)} would override the JAAS entry, but kcli reads only the entry",
+            "Put the values that you want in the JAAS entry, and unset the others.",
+        )

@@ -45,7 +45,6 @@ USED = [
     Row("awsStsRegion", "us-west-2", ROLE, "reader", RoleRequest(Signer("admin", "us-west-2"), SESSION)),
 ]
 MENTIONED = [
-    Row("awsProfileName", "viewer", ROLE, "reader", RoleRequest(ADMIN, SESSION), warns=True),
     Row("awsRoleAccessKeyId", "own", ROLE, "reader", RoleRequest(ADMIN, SESSION), warns=True),
     Row("awsRoleSecretAccessKey", "made-up", KEYS, "admin", warns=True),
     Row("awsAddDefaultProviders", "false", {}, "admin", warns=True),
@@ -94,6 +93,15 @@ def test_each_option_is_used_or_mentioned_once_or_harmless(row: Row, sts, capsys
     output, warnings = capsys.readouterr()
     assert (output, warnings.count("Warning: "), row.option in warnings) == ("", row.warns, row.warns)
     assert row.value not in warnings
+
+
+def test_a_profile_beside_a_role_is_rejected_and_the_variable_can_replace_it(sts, monkeypatch) -> None:
+    with pytest.raises(ConfigurationError, match="has both awsProfileName and awsRoleArn") as rejected:
+        seen_by_broker(iam_configs(PROFILE | ROLE))
+    assert ("AWS_PROFILE" in rejected.value.advice, sts.requests) == (True, [])
+    monkeypatch.setenv("AWS_PROFILE", "viewer")
+    assert seen_by_broker(iam_configs(ROLE)).key_id == "reader"
+    assert [request[0].key_id for request in sts.requests] == ["viewer"]
 
 
 def test_the_manual_lists_each_option() -> None:

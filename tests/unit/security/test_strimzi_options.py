@@ -151,16 +151,32 @@ def test_the_manual_lists_each_option_that_is_not_harmless() -> None:
         ("OAUTH_SASL_EXTENSION_POOL", "b", "the variable OAUTH_SASL_EXTENSION_POOL"),
         ("oauth.refresh.token", "eve", "the variable oauth.refresh.token"),
         ("KAFKA_OPTS", "-Xmx1g -Doauth.client.id=eve", "-Doauth.client.id in KAFKA_OPTS"),
-        ("KAFKA_OPTS", f'-Doauth.client.id="{CLIENT}"', None),
-        ("OAUTH_CLIENT_ID", CLIENT, None),
-        ("OAUTH_HTTP_RETRIES", "3", None),
     ],
 )
-def test_a_variable_that_would_change_the_identity_is_mentioned(server, variable, value, mention, monkeypatch, capsys):
+def test_a_variable_that_would_change_the_identity_is_rejected(server, variable, value, mention, monkeypatch) -> None:
     monkeypatch.setenv(variable, value)
-    assert seen_by_broker(server, {"oauth.sasl.extension.pool": "a"}) == APPLICATION
-    warning = f"Warning: Unlike Kafka's tools, kcli ignores {mention}. Put the values in the JAAS entry.\n"
-    assert capsys.readouterr().err == (warning if mention else "")
+    configs = strimzi_configs(server, {"oauth.sasl.extension.pool": "a"})
+    registry = {"schema.registry.url": server.url, "bearer.auth.credentials.source": "SASL_OAUTHBEARER_INHERIT"}
+    for connect in (lambda: authenticate(configs), lambda: RegistryConnection(configs | registry).headers()):
+        with pytest.raises(ConfigurationError, match=f"^In Kafka's tools, {mention} would override the JAAS entry"):
+            connect()
+    assert server.requests == []
+
+
+@pytest.mark.parametrize(
+    ("variables", "options", "identity"),
+    [
+        ({"KAFKA_OPTS": f'-Doauth.client.id="{CLIENT}"'}, {}, APPLICATION),
+        ({"KAFKA_OPTS": f"-Doauth.client.id={CLIENT}", "OAUTH_CLIENT_ID": "eve"}, {}, APPLICATION),
+        ({"OAUTH_CLIENT_ID": CLIENT}, {}, APPLICATION),
+        ({"OAUTH_HTTP_RETRIES": "3"}, {}, APPLICATION),
+        ({"OAUTH_CLIENT_ID": "eve"}, {"oauth.access.token.location": "token"}, "dave"),
+    ],
+)
+def test_a_variable_that_keeps_the_identity_is_harmless(server, variables, options, identity, monkeypatch, capsys):
+    for name, value in variables.items():
+        monkeypatch.setenv(name, value)
+    assert (seen_by_broker(server, options), capsys.readouterr().err) == (identity, "")
 
 
 def test_other_handlers_get_no_warning_about_strimzis_variables(monkeypatch, capsys) -> None:
