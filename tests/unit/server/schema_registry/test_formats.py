@@ -239,6 +239,26 @@ def test_json_references_are_compared_by_their_content() -> None:
     assert (kinds(old, new), kinds(new, old)) == ("TYPE_NARROWED", "")
 
 
+@pytest.mark.parametrize("scheme", ["http", "https"])
+def test_either_scheme_names_the_draft_in_which_keywords_count_beside_a_reference(scheme) -> None:
+    schema = {"$schema": f"{scheme}://json-schema.org/draft/2020-12/schema", "$defs": {"s": TEXT}, "$ref": "#/$defs/s"}
+    old, new = (source(JSON, schema | {"maxLength": length}) for length in (10, 5))
+    assert (kinds(old, new) != "", kinds(new, old)) == (True, "")
+
+
+@pytest.mark.parametrize(
+    "keywords",
+    [
+        {"minimum": 0, "exclusiveMinimum": True},
+        {"definitions": {"id": {"$id": "#id", "type": "string"}}, "properties": {"id": {"$ref": "#id"}}},
+    ],
+    ids=["only draft 4", "identifiers of draft 7"],
+)
+def test_a_schema_with_the_other_scheme_is_read_in_the_draft_that_it_fits(keywords) -> None:
+    schema = source(JSON, {"$schema": "https://json-schema.org/draft-04/schema#", **keywords})
+    assert (error_of(schema), kinds(schema, schema)) == (None, "")
+
+
 def test_shared_json_schema_definitions_are_compared_only_once() -> None:
     definitions = {f"d{n}": open_object(**{name: {"$ref": f"#/$defs/d{n + 1}"} for name in "ab"}) for n in range(60)}
     old, new = ({"$ref": "#/$defs/d0", "$defs": definitions | {"d60": leaf}} for leaf in (NUMBER, INTEGER))
