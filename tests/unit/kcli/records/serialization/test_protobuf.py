@@ -231,7 +231,7 @@ def test_input_that_would_become_another_number_is_rejected(name, value, field):
 @pytest.mark.parametrize(
     ("name", "lenient", "standard"),
     [
-        ("Order", {"order_id": 1, "orderId": 2}, {"order_id": 2}),
+        ("Order", {"order_id": 2, "orderId": 2}, {"order_id": 2}),
         ("Order", {"state": 1.0}, {"state": "PAID"}),
         ("Order.Item", {"weights": ["1e3", "-Infinity"]}, {"weights": [1000, "-Infinity"]}),
         ("Known", {"took": "0.5e-3s"}, {"took": "0.000500s"}),
@@ -239,3 +239,12 @@ def test_input_that_would_become_another_number_is_rejected(name, value, field):
 )
 def test_lenient_input_that_has_one_meaning_is_accepted(name, lenient, standard):
     assert codec_of(name).encode(lenient) == codec_of(name).encode(standard)
+
+
+def test_a_field_may_have_both_spellings_only_with_one_value():
+    text = 'syntax = "proto3"; message M { string order_id = 1; repeated int32 item_ids = 2; }'
+    codec = ProtobufSchema(compile_schema(text, {}), Notation.READABLE).codec_at((0,))
+    assert codec.encode({"orderId": "a", "item_ids": [1], "itemIds": [1]}) == b"\n\1a\x12\1\1"
+    for other in ("new", None):
+        with pytest.raises(InvalidValue, match="order_id and orderId are the same field, with different values"):
+            codec.encode({"order_id": "old", "orderId": other})
