@@ -45,7 +45,7 @@ def register(registry: RegistryClient, subject: str, file: SchemaFile, normalize
         execute_change(change._replace(precondition=same_cluster), NoPrompt.NO_LOSS)
     except RegistryError as error:
         if error.code == INVALID_SCHEMA:
-            raise ConfigurationError(f"{file.path}: {error.message}") from error
+            raise ConfigurationError(f"{file.path}: {error.message}", plan.reference_advice(error.message)) from error
         if error.status != CONFLICT:
             raise
         messages = registry.incompatibilities(subject, schema) or [error.message]

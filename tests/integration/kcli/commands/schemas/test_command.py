@@ -211,3 +211,18 @@ def test_a_reference_is_dropped_when_the_file_defines_the_type_itself():
     previous = Schema(AVRO, "", (Reference("shop.Order", "part", 1),))
     assert plan.used_references(previous, json.dumps(FILES["cart.avsc"])) == [*previous.references]
     assert plan.used_references(previous, json.dumps(FILES["v1.avsc"])) == []
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "advice"),
+    [
+        ("basket.avsc", json.dumps(FILES["cart.avsc"]), "add --reference NAME=SUBJECT"),
+        ("basket.proto", 'syntax = "proto3"; import "item.proto"; message B { Item i = 1; }', "add --reference"),
+        ("basket.json", '{"type": "object", "properties": {"i": {"$ref": "item.json"}}}', "add --reference"),
+        ("basket.avdl", "protocol Shop { record Basket { long id; } }", "it is Avro IDL. Convert it"),
+    ],
+)
+def test_a_file_that_cannot_be_registered_alone_gets_advice(schemas, name, text, advice):
+    Path(name).write_text(text)
+    _, errors, code = schemas(f"register baskets-value {name}")
+    assert (advice in errors, code) == (True, 1), errors
