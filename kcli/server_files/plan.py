@@ -26,6 +26,9 @@ LEGACY_FILES = (
     "The kafka configuration file appears to be for a cluster in KRaft mode, but the directories are formatted for "
     "legacy mode."
 )
+FROM_ZOOKEEPER = (
+    "This directory was written in ZooKeeper mode. Use a new one, or migrate the cluster with Apache Kafka 3.9."
+)
 MOVED = (
     "If you moved your data, make sure your configured node id matches. If you intend to create a new node, you should "
     "remove all data in your data directories."
@@ -147,7 +150,10 @@ def check_formatted(directories: Iterable[LogDir], cluster_id: str, node: int) -
             continue
         path = f"{directory.path}/meta.properties"
         if directory.meta.cluster_id is not None and directory.meta.cluster_id != cluster_id:
-            raise Failure(f"Invalid cluster.id in: {path}. Expected {cluster_id}, but read {directory.meta.cluster_id}")
+            raise Failure(
+                f"Invalid cluster.id in: {path}. Expected {cluster_id}, but read {directory.meta.cluster_id}",
+                FROM_ZOOKEEPER if directory.meta.version == 0 else None,
+            )
         if directory.meta.node_id is not None and directory.meta.node_id != node:
             raise Failure(
                 f"Stored node id {directory.meta.node_id} doesn't match previous node id {node} in {path}. {MOVED}"

@@ -225,3 +225,90 @@ def test_compose_cluster_keeps_its_records_when_containers_are_replaced(docker: 
     assert len(nodes["kafka-3"].sh(read).split()) == 1000
     for node in nodes.values():
         node.end()
+
+
+def write_and_read(kafka: Container, address: str) -> str:
+    """Produce a record, and return all records that a new group reads."""
+    at = f"--bootstrap-server {address} --topic orders"
+    kafka.sh(f"kafka-topics.sh {at} --create --if-not-exists; echo hello | kafka-console-producer.sh {at}")
+    return kafka.sh(f"kcli consume {at} --group $RANDOM --from-beginning --until latest")
+
+
+def test_the_image_has_only_the_programs_of_a_slim_base(docker: Engine) -> None:
+    script = "for name in curl wget ps java git nc timeout; do command -v $name || :; done"
+    listing = docker.run("slim", {}, ["sh", "-c", script])
+    assert listing.wait() == 0
+    assert [Path(path).name for path in listing.log.split()] == ["nc", "timeout"]
+
+
+@pytest.mark.parametrize(
+    ("volume", "is_kept"), [("records", True), (f"x/{'0' * 64}", False)], ids=["named", "anonymous"]
+)
+def test_only_a_volume_of_the_user_keeps_the_records(docker: Engine, volume: str, is_kept: bool) -> None:
+    variables = NODE | {"KAFKA_LISTENERS": "BROKER://localhost:9092,CONTROLLER://:9094"}
+    for count in (1, 2 if is_kept else 1):
+        kafka = docker.run("stored", variables, volumes=[f"{volume}:/var/lib/kafka/data"])
+        wait_until_serving(kafka)
+        assert write_and_read(kafka, "localhost:9092") == "hello\n" * count
+        assert kafka.stop() == 0
+
+
+def test_records_in_a_volume_for_tmp_stay_visible_beside_an_empty_volume(docker: Engine) -> None:
+    volumes = ["temporary:/tmp"]
+    for count in (1, 2):
+        kafka = docker.run("earlier", {}, volumes=volumes)
+        wait_until_serving(kafka)
+        assert write_and_read(kafka, "localhost:9092") == "hello\n" * count
+        assert kafka.stop() == 0
+        volumes.append("unused:/var/lib/kafka/data")
+
+
+FOR_ZOOKEEPER = {
+    "KAFKA_BROKER_ID": "1",
+    "KAFKA_ZOOKEEPER_CONNECT": "zookeeper:2181",
+    "KAFKA_ADVERTISED_LISTENERS": "INTERNAL://legacy:29092,HOST://localhost:9092",
+    "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "INTERNAL:PLAINTEXT,HOST:PLAINTEXT",
+    "KAFKA_INTER_BROKER_LISTENER_NAME": "INTERNAL",
+}
+
+
+def test_a_stack_with_one_zookeeper_broker_and_an_init_service_needs_one_more_variable(docker: Engine) -> None:
+    refused = docker.run("legacy", FOR_ZOOKEEPER)
+    assert (refused.wait(), "KCLI_SINGLE_BROKER=true" in refused.log) == (1, True)
+    kafka = docker.run("legacy", FOR_ZOOKEEPER | {"KCLI_SINGLE_BROKER": "true"})
+    script = "cub kafka-ready -b legacy:29092 1 60 && /usr/bin/kafka-topics --bootstrap-server legacy:29092 "
+    init = docker.run("init", {}, ["bash", "-c", script + "--create --topic orders"])
+    assert (init.wait(), init.log) == (0, "Created topic orders.\n")
+    assert write_and_read(kafka, "localhost:9092") == "hello\n"
+    assert kafka.sh("cub kafka-ready -b legacy:29092 2 1 2>&1 || :") == "Only 1 of 2 brokers responded within 1 s.\n"
+    assert "does not support -z" in kafka.sh("cub kafka-ready -z zookeeper:2181 1 1 2>&1 || :")
+    assert kafka.stop() == 0
+
+
+def test_a_volume_from_zookeeper_mode_is_refused_and_stays_unchanged(docker: Engine, tmp_path: Path) -> None:
+    meta = "version=0\nbroker.id=1\ncluster.id=GroKzipzQXW56Q9_12xD8Q\n"
+    (tmp_path / "meta.properties").write_text(meta)
+    tmp_path.chmod(0o777)
+    variables = FOR_ZOOKEEPER | {"KCLI_SINGLE_BROKER": "true"}
+    kafka = docker.run("legacy", variables, volumes=[f"{tmp_path}:/var/lib/kafka/data"])
+    assert (kafka.wait(), "written in ZooKeeper mode" in kafka.log) == (1, True)
+    assert {path.name: path.read_text() for path in tmp_path.iterdir()} == {"meta.properties": meta}
+
+
+def test_a_stack_for_bitnami_keeps_its_records_and_passes_its_health_check(docker: Engine) -> None:
+    variables = {
+        "ALLOW_PLAINTEXT_LISTENER": "yes",
+        "KAFKA_KRAFT_CLUSTER_ID": "abcdefghijklmnopqrstuv",
+        "KAFKA_CFG_NODE_ID": "0",
+        "KAFKA_CFG_PROCESS_ROLES": "controller,broker",
+        "KAFKA_CFG_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093",
+        "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": "0@localhost:9093",
+        "KAFKA_CFG_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+    }
+    for count in (1, 2):
+        kafka = docker.run("bitnami", variables, volumes=["bitnami:/bitnami/kafka"])
+        wait_until_serving(kafka)
+        health_check = "/opt/bitnami/kafka/bin/kafka-cluster.sh cluster-id --bootstrap-server localhost:9092"
+        assert "abcdefghijklmnopqrstuv" in kafka.sh(health_check)
+        assert write_and_read(kafka, "localhost:9092") == "hello\n" * count
+        assert kafka.stop() == 0

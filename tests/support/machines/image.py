@@ -6,8 +6,9 @@
         until(lambda: "Kafka Server started" in kafka.log, 60, "the node")
 
 Each Dockerfile instruction is executed in a root directory. This machine's root file system stands in for the base
-image, with its Python where python:3 has it. Containers reach each other by name over an isolated bridge, and leave
-nothing behind when their first processes end. Without the necessary privileges, the test is skipped.
+image, with only the programs of Debian's slim image, and its Python where python:3 has it. Containers reach each other
+by name over an isolated bridge, and leave nothing behind when their first processes end. Without the necessary
+privileges, the test is skipped.
 """
 
 import contextlib
@@ -47,14 +48,19 @@ ip link add lan type bridge; ip addr add "$2/24" dev lan; ip link set lan up
 echo ready
 exec sleep infinity
 """
-# $1: a new stage's directory. The script removes files that the base image does not have.
+# The packages with programs that python:3-slim and the Dockerfile have, apart from those that Debian requires.
+SLIM_PACKAGES = "adduser|apt$|ca-certificates$|gpgv|netcat-openbsd|openssl|python3|sqv"
+# $1: a new stage's directory; $2: the interpreter; $3: SLIM_PACKAGES.
+# The script removes files that the base image does not have.
 STAGE = """
 mkdir "$1" "$1/upper" "$1/work" "$1/root"
 mount -t overlay overlay -o "lowerdir=/,upperdir=$1/upper,workdir=$1/work" "$1/root"
 cd "$1/root"
 mount -t proc proc proc; mount --rbind /dev dev
 cat /etc/resolv.conf > etc/resolv.conf; cat /etc/hosts > etc/hosts
-rm -rf opt/kcli opt/kafka etc/kafka etc/confluent usr/local/bin/*
+rm -rf opt/kcli opt/kafka etc/kafka etc/confluent usr/local/bin/* usr/bin/java
+dpkg-query -Wf '${Priority} ${binary:Package}\n' | grep -vE "^required | ($3)" | cut -d' ' -f2 | xargs dpkg-query -L |
+  grep -E '^(/usr)?/s?bin/[^/]+$' | sed 's/^/./' | xargs rm -f
 ln -s "$2" usr/local/bin/python
 sed -i '/^[^:]*:[^:]*:1000:/d' etc/passwd etc/group
 """
@@ -72,7 +78,7 @@ for each in $volumes; do
   of=${each%%:*}; at=".${each#*:}"
   case $of in
     /*) ;;
-    *) of="$files/volume-$of"; [ -e "$of" ] || cp -a "$at" "$of" ;;
+    *) of="$files/volume-$of"; [ -e "$of" ] || { mkdir -p "$(dirname "$of")"; cp -a "$at" "$of"; } ;;
   esac
   mount --bind "$of" "$at"
 done
@@ -175,7 +181,7 @@ class Engine:
             match word:
                 case "FROM":
                     self._stage = f"{self._files}/{rest.partition(' AS ')[2] or 'image'}"
-                    self._sh(STAGE, self._stage, os.path.realpath(sys.base_prefix + "/bin/python3"))
+                    self._sh(STAGE, self._stage, os.path.realpath(sys.base_prefix + "/bin/python3"), SLIM_PACKAGES)
                 case "COPY":
                     self._copy(sources, *shlex.split(rest))
                 case "RUN":
