@@ -11,6 +11,7 @@ from kcli.changes.effects.record_counts import count_records
 from kcli.changes.effects.retention import find_losses
 from kcli.changes.optional_reads import may_hide_topics
 from kcli.client.model import ConfigResource, TopicPartition
+from kcli.client.model.offsets import LogPosition
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.batch import Record
@@ -196,6 +197,40 @@ def test_the_preview_of_a_deletion_does_not_call_a_topic_with_a_longer_replica_e
     assert (preview.lines, preview.empty_topics) == (["The number of records in new is unknown."], ["empty"])
 
 
-def test_a_replica_that_does_not_respond_is_ignored(hidden_records):
+def test_undo_keeps_a_topic_whose_in_sync_replica_is_silent_and_names_the_deletion(hidden_records):
+    hidden_records.world.mute.add(2)
+    assert count_records(hidden_records.world, {"new": LATEST}) == {"new": None}
+    refusal = hidden_records("kcli topics undo --yes")
+    assert ("Topic new may have records" in refusal, "kcli topics delete new" in refusal) == (True, True)
+    assert "new" in hidden_records.world.topics
+    hidden_records("kcli topics delete new")
+    assert "new" not in hidden_records.world.topics
+
+
+@pytest.mark.parametrize(
+    ("code", "count"),
+    [
+        (ErrorCode.KAFKA_STORAGE_ERROR, None),
+        (ErrorCode.NOT_LEADER_OR_FOLLOWER, 0),
+        (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 0),
+    ],
+)
+def test_only_an_unreadable_log_makes_a_responding_follower_doubtful(hidden_records, code, count):
+    partition = TopicPartition("new", 0)
+    responses = {1: {partition: LogPosition(0)}, 2: {partition: BrokerError(code)}}
+    hidden_records.world.log_end_offsets = lambda replicas: responses
+    assert count_records(hidden_records.world, {"new": LATEST}) == {"new": count}
+
+
+@pytest.mark.parametrize(("is_preview", "wait_ms"), [(True, 2_000), (False, 10_000)])
+def test_only_a_preview_gives_up_on_a_slow_follower(script, is_preview, wait_ms):
+    waits_ms = []
+    script.world.within = lambda timeout_ms, limits_calls=False: nullcontext(waits_ms.append(timeout_ms))
+    assert count_records(script.world, {"empty": LATEST}, is_preview=is_preview) == {"empty": 0}
+    assert waits_ms[-1] == wait_ms
+
+
+def test_a_silent_replica_outside_the_isr_is_ignored(hidden_records):
+    hidden_records("topic new 1:12:1")
     hidden_records.world.mute.add(2)
     assert count_records(hidden_records.world, {"new": LATEST}) == {"new": 0}

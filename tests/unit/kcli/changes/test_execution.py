@@ -375,6 +375,24 @@ def test_undo_warns_of_all_values_that_were_changed_again(session):
     assert "were changed again after ENTRY. The undo overwrites those later values." in session.script("kcli undo")
 
 
+def test_undo_overwrites_a_later_value_only_with_yes(session):
+    original = session.retention
+    session.kcli(SET_RETENTION)
+    session.script("set t retention.ms=5")
+    _, err, code = session.kcli("undo")
+    assert (err.endswith("Nothing was changed. To confirm, add --yes.\n"), code, session.retention) == (True, 1, "5")
+    assert (session.kcli("undo --yes")[2], session.retention) == (0, original)
+
+
+def test_undo_moves_a_group_that_has_consumed_since_only_after_a_confirmation(session, monkeypatch):
+    original = session.world.committed["app"]["t", 0].offset
+    session.kcli(RESET)
+    session.script("commit app t 0 41")
+    assert (session.kcli("undo")[2], session.world.committed["app"]["t", 0].offset) == (1, 41)
+    monkeypatch.setattr("sys.stdin", SlowUser("y\n"))
+    assert (session.kcli("undo")[2], session.world.committed["app"]["t", 0].offset) == (0, original)
+
+
 def test_undo_does_not_delete_a_topic_that_a_lagging_broker_does_not_report(session):
     session.lag("describe_topics")
     session.kcli("topics create new")

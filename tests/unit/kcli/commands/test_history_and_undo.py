@@ -154,6 +154,13 @@ def test_undo_warns_that_it_overwrites_another_clients_later_config_change(kcli,
     assert kcli("undo --dry-run")[1].splitlines()[-1] == warning
 
 
+def test_a_script_undoes_its_own_changes_newest_first_without_yes(kcli):
+    before = kcli("configs describe orders")
+    first = kcli("configs alter orders segment.ms=1h --json")[0]["journal"]
+    kcli("configs alter orders segment.ms=2h")
+    assert (kcli("undo")[2], kcli(f"undo {first}")[2], kcli("configs describe orders")) == (0, 0, before)
+
+
 def test_json_output_has_the_journal_id_or_null_if_nothing_changed(kcli):
     line = "configs alter orders --add-config segment.ms=1h --json"
     assert kcli(line)[0]["journal"] == history(kcli)[0]["id"]
