@@ -60,3 +60,39 @@ def test_the_placeholder_of_another_level_or_name_is_not_the_former_value():
     )
     config = ConfigEntry("log.retention.ms", "7", OWN, synonyms=synonyms)
     assert plan.former([config], OWN, [config.name]) == {config.name: "7"}
+
+
+def test_a_file_is_sent_with_its_placeholders_and_not_with_local_values(world, tmp_path, monkeypatch):
+    monkeypatch.setenv("LOCAL_SECRET", "123456789")
+    (tmp_path / "broker.properties").write_text(
+        f"config.providers=env\n{CLASS}=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n"
+        f"{NAME}=${{env:LOCAL_SECRET}}\nlog.retention.ms = 7 \n"
+    )
+    line = "configs --alter --broker 1 --add-config-file broker.properties"
+    assert run(line.split(), world, tmp_path)[1:] == ("", 0)
+    assert (world.configs["1"][NAME], world.configs["1"]["log.retention.ms"]) == ("${env:LOCAL_SECRET}", "7")
+
+
+def manifest(line, world, home):
+    out, err, code = run(["manifest", *line.split()], world, home)
+    assert code == 0, out + err
+    return out
+
+
+@pytest.mark.parametrize("value", ["7000", "5000"])
+def test_the_undo_of_a_manifest_restores_a_placeholder(world, tmp_path, value):
+    (tmp_path / "kafka.yaml").write_text(f"brokers: {{1: {{{NAME}: {value}}}}}")
+    assert PLACEHOLDER in manifest("apply kafka.yaml --yes", world, tmp_path)
+    assert world.configs["1"][NAME] == value
+    manifest("undo --yes", world, tmp_path)
+    assert world.configs["1"][NAME] == PLACEHOLDER
+
+
+def test_an_export_keeps_a_placeholder_and_can_be_applied(world, tmp_path):
+    export = manifest("export --with-brokers", world, tmp_path)
+    assert (f"${PLACEHOLDER}" in export, "5000" in export) == (True, False)
+    (tmp_path / "kafka.yaml").write_text(export)
+    assert "Nothing to change." in manifest("diff kafka.yaml", world, tmp_path)
+    world.configs["1"][NAME] = "7000"
+    manifest("apply kafka.yaml --yes", world, tmp_path)
+    assert world.configs["1"][NAME] == PLACEHOLDER
