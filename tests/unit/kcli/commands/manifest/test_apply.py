@@ -271,6 +271,17 @@ def test_a_colleagues_other_replication_factor_is_a_conflict(growing, monkeypatc
     assert (code, replica_counts(growing)[1]) == (1, 2)
 
 
+def test_a_first_run_does_not_take_a_colleagues_replica_for_its_own_progress(place, monkeypatch):
+    place.script("topic t 1:1:1 2:2:2")
+    place.write("topics: {t: {replicas: 2}}")
+    monkeypatch.setattr(sys, "stdin", Answer(lambda: (move(place, ("t", 0), (1, 2)), finish(place, 0))))
+    _, error, code = place.manifest(*GROW)
+    assert ("topic t: replicas was 1, and is now 1..2\n" in error, code) == (True, 1)
+    place.manifest(*UNDO)
+    assert replica_counts(place) == [2, 1]
+    assert (place.manifest(*GROW, "--yes")[2], replica_counts(place)) == (0, [2, 2])
+
+
 def test_a_topic_that_is_deleted_before_its_replicas_change_is_a_conflict(growing, monkeypatch):
     monkeypatch.setattr(sys, "stdin", Answer(lambda: (finish(growing, 0, 1, 2), growing.world.topics.pop("t"))))
     _, error, code = growing.manifest(*GROW)

@@ -8,7 +8,9 @@ import pytest
 import yaml
 
 from kcli.client.model import Partition
+from kcli.errors import ConfigurationError
 from kcli.manifests import files, render
+from kcli.manifests.initial_manifest import InitialManifest
 from tests.support.thorough import seeds
 
 TEAMS = ("billing", "shop", "stock")
@@ -82,10 +84,11 @@ def test_a_cluster_that_is_split_into_files_plans_no_change_or_is_rejected_with_
         place.write(f"acls:\n  {rng.choice(['audit', 'User:audit'])}: {rule}\n", f"kafka/{position}-acls.yaml")
     place.write(f"manages: {{topics: [{'.*, '.join(TEAMS)}.*], users: [audit]}}\n", "kafka/scope.yaml")
 
-    plan = place.data("apply", "kafka", "--prune", "--dry-run")
+    problems, _, code = place.manifest("check", "kafka")
+    plan = None if code else place.data("apply", "kafka", "--prune", "--dry-run")
 
     rejected_topics = set()
-    for rejection in filter(None, map(PLACES.match, plan["refusals"])):
+    for rejection in filter(None, map(PLACES.match, plan["refusals"] if plan else problems.splitlines())):
         default_file, default_line, field, topics, own_file, own_line = rejection.groups()
         stem = field.removesuffix("s")  # as in replicas and replication.factor
         assert default_file != own_file
@@ -93,7 +96,10 @@ def test_a_cluster_that_is_split_into_files_plans_no_change_or_is_rejected_with_
         assert re.search(rf"{stem}|{topics.split(', ')[0]}", line_of(place, own_file, own_line))
         assert all(f"-{topic.partition('.')[0]}.yaml" in own_file for topic in topics.split(", "))
         rejected_topics.update(topics.split(", "))
-    assert {change["name"] for change in plan["changes"]} == rejected_topics
+    if plan:
+        assert {change["name"] for change in plan["changes"]} == rejected_topics
+    else:
+        assert rejected_topics, problems
 
 
 def test_two_exports_do_not_change_each_others_topics_and_can_be_fixed_as_the_guide_says(place):
@@ -121,8 +127,8 @@ def test_an_export_of_the_whole_cluster_does_not_change_the_topics_of_a_later_ex
     write_directory(
         place, **{name: text if keeps_scope else text.split("\nmanages")[0] + "\n" for name, text in texts.items()}
     )
-    (rejection,) = place.data("apply", "kafka", "--dry-run")["refusals"]
-    assert "would also apply to billing.due, billing.paid of kafka/billing.yaml" in rejection
+    _, error, code = place.manifest("apply", "kafka", "--dry-run")
+    assert ("would also apply to billing.due, billing.paid of kafka/billing.yaml" in error, code) == (True, 1)
 
 
 def test_only_a_new_topic_takes_a_count_that_its_import_lacks_from_another_import(place):
@@ -147,26 +153,75 @@ def test_an_export_without_its_defaults_shares_those_of_another(place):
     write_directory(place, billing=re.sub("defaults.*\n", "", billing), shop=export(place, "shop"))
     assert place.manifest("apply", "kafka", "--yes")[2] == 0
     assert set(partition_counts(place).values()) == {2}
-    # A directory that has been applied stays valid, since its plan acts on no default.
-    write_directory(place, billing=billing)
-    assert place.manifest("apply", "kafka", "--yes")[2] == 0
+
+
+OVERLAYS_WITH_TOPICS = [
+    "defaults: {partitions: 5}\ntopics: {shop.new: {}}",
+    "defaults: {partitions: 5}\ntopics: {shop.new: {}}\nmanages: {topics: [shop.*]}",
+    "# Converted from our wiki.\ndefaults: {partitions: 5}\ntopics: {shop.new: {}}",
+]
 
 
 @pytest.mark.parametrize(
-    "overlay",
+    ("overlay", "paths"),
     [
-        "defaults: {partitions: 5}",
-        "defaults: {partitions: 5}\ntopics: {shop.new: {}}",
-        "defaults: {partitions: 5}\ntopics: {shop.new: {}}\nmanages: {topics: [shop.*]}",
-        "# Converted from our wiki.\ndefaults: {partitions: 5}\ntopics: {shop.new: {}}",
+        ("defaults: {partitions: 5}", ["kafka"]),
+        *(
+            (text, ["kafka/base.yaml", "kafka/prod.yaml"])
+            for text in ["defaults: {partitions: 5}", *OVERLAYS_WITH_TOPICS]
+        ),
     ],
 )
-@pytest.mark.parametrize("paths", [["kafka"], ["kafka/base.yaml", "kafka/prod.yaml"]])
 def test_the_defaults_of_an_overlay_apply_to_an_export(place, overlay, paths):
     place.script(TWO_TEAMS)
     write_directory(place, base=export(place, "shop"), prod=overlay)
     assert place.manifest("apply", *paths, "--yes")[2] == 0
     assert partition_counts(place)["shop.carts"] == 5
+
+
+@pytest.mark.parametrize(
+    "neighbor", [*OVERLAYS_WITH_TOPICS, '{"defaults": {"num.partitions": 5}, "topics": {"b": {}}}']
+)
+def test_a_neighboring_file_with_topics_adds_no_partitions(place, neighbor):
+    place.script(TWO_TEAMS)
+    before = partition_counts(place)
+    write_directory(place, base=export(place, "shop"), prod=neighbor)
+    for command in (("check", "kafka"), ("apply", "kafka", "--yes")):
+        out, error, code = place.manifest(*command)
+        assert "partitions: 5 would also apply to shop.carts, shop.clicks of kafka/base.yaml" in out + error
+        assert code == 1
+    assert partition_counts(place) == before
+    assert [place.manifest("apply", f"kafka/{name}.yaml", "--yes")[2] for name in ("base", "prod")] == [0, 0]
+    assert partition_counts(place)["shop.carts"] == 2
+
+
+def test_conflicting_exports_cannot_start_a_local_cluster(place):
+    place.script(TWO_TEAMS)
+    write_directory(place, billing=export(place, "billing"), shop=export(place, "shop"))
+    with pytest.raises(ConfigurationError, match="would also apply to billing"):
+        InitialManifest([str(place.home / "kafka" / f"{team}.yaml") for team in ("billing", "shop")])
+
+
+FIRST = "{defaults: {partitions: 1}, topics: {a: {}}}"
+LAST = "{defaults: {partitions: 3}, topics: {b: {}}}"
+
+
+@pytest.mark.parametrize(
+    "texts",
+    [
+        ["topics: {a: {}}", LAST],
+        [FIRST.replace("1", "3"), LAST],
+        [FIRST.replace("a: {}", "a: {partitions: 3}"), LAST],
+        [FIRST, LAST.replace("b:", "a:")],
+        [FIRST, "defaults: {partitions: 3}", LAST],
+        [FIRST, LAST.replace("3", "2"), "defaults: {partitions: 3}"],
+        [f"{FIRST}\n---\n{LAST}"],
+    ],
+    ids=["no own default", "equal", "own count", "same topics", "shared before", "shared last", "one file"],
+)
+def test_defaults_that_are_shared_on_purpose_do_not_conflict(place, texts):
+    manifest, problems = read_directory(place, **{f"file{index}": text for index, text in enumerate(texts)})
+    assert (manifest.resources["topics", "a"]["partitions"], problems) == ("3", [])
 
 
 def read_directory(place, **texts):

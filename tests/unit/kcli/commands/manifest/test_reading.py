@@ -141,9 +141,9 @@ def test_invalid_yaml_file_is_rejected(text, message):
         read(text)
 
 
-@pytest.mark.parametrize("name", ["CN=a,O=b", "User:CN=Jörg Ö,OU=x y,O=b", "CN=a,2.5.4.5=17"])
+@pytest.mark.parametrize("name", ["CN=a,O=b", "CN=a, O=b", "Doe, Jane", "User:CN=Jörg Ö,OU=x y,O=b", "CN=a,2.5.4.5=17"])
 def test_a_distinguished_name_in_braces_needs_quotes(name):
-    last_part = name.rpartition(",")[2]
+    last_part = name.rpartition(",")[2].strip()
     with pytest.raises(ConfigurationError, match=f"line 2: inside braces, a comma ends the name before {last_part};"):
         read(f"acls: {{ann: [read a],\n  {name}: [read a]}}")
 
@@ -153,7 +153,7 @@ def test_a_distinguished_name_in_braces_needs_quotes(name):
     [
         ('{"CN=a,O=b": x}', ["CN=a,O=b"]),
         ("CN=a,O=b: x", ["CN=a,O=b"]),
-        ("{CN=old, CN=new: x}", ["CN=old", "CN=new"]),
+        ("{CN=old: y, CN=new: x}", ["CN=old", "CN=new"]),
         ('{"CN=old",CN=new: x}', ["CN=old", "CN=new"]),
         ("{CN=old: ,CN=new: x}", ["CN=old", "CN=new"]),
         ("{ann,CN=new: x}", ["ann", "CN=new"]),
@@ -164,6 +164,29 @@ def test_a_distinguished_name_in_braces_needs_quotes(name):
 def test_other_commas_separate_keys(text, keys):
     (document,) = yaml_nodes.parse(text, "1.yaml")
     assert [*document.value] == keys
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "acls: {CN=a,\n  O=b: [read a]}",
+        "users: {Doe, Jane: {scram-sha-512: '${PASSWORD}'}}",
+        "quotas: {CN=a , O=b: {producer: 1MB/s}}",
+        "{acls: {Doe, Jane: [read a]}}",
+        "x-team: &team {CN=a, O=b: [read a]}\nacls: *team",
+    ],
+)
+def test_half_a_name_gets_no_acl_password_or_quota(text):
+    with pytest.raises(ConfigurationError, match="inside braces, a comma ends the name before"):
+        read(text)
+
+
+def test_quoted_names_and_names_outside_braces_may_have_commas():
+    first = "x-labels: {team=pay, env=prod}\ntopics: {a, b: {partitions: 2}}\n"
+    first += 'acls: {"CN=a, O=b": [read a], "old", CN=c: [read a], CN=d: [read b]}'
+    manifest = read(first, "acls:\n  CN=e, O=f: [read a]")
+    granted = {name for (section, name), rules in manifest.resources.items() if section == "acls" and rules}
+    assert (granted, manifest.problems) == ({"User:CN=a, O=b", "User:CN=c", "User:CN=d", "User:CN=e, O=f"}, ())
 
 
 def test_later_files_override_earlier_ones():

@@ -1,0 +1,40 @@
+"""Manifests at a broker that still lists the old and the new replicas of a move that has ended."""
+
+import pytest
+
+from kcli.client.model import Partition
+
+APPLY = ("apply", "kafka.yaml", "--yes", "--interval", "1")
+
+
+def replicas(place, topic):
+    return [{*partition.replicas} for partition in place.world.topics[topic].partitions]
+
+
+@pytest.fixture
+def ended_move(place):
+    """The move of t-0 from brokers 1,2 to 1,3 has ended, but only the other brokers know that."""
+    place.script("topic t 1:132:12\ntopic other 1:1:1")
+    moved = place.world.topics["t"]._replace(partitions=(Partition(0, 1, (1, 3), (1, 3)),))
+    place.world.describe_topics_at = lambda broker, names: [
+        moved if topic.name == "t" else topic for topic in place.world.describe_topics(names)
+    ]
+    return place
+
+
+def test_a_manifest_does_not_move_a_partition_back(ended_move):
+    ended_move.write("topics: {t: {replicas: 2}}")
+    _, error, code = ended_move.manifest(*APPLY)
+    assert ("The brokers disagree about the replicas of t-0" in error, code) == (True, 1)
+    assert (replicas(ended_move, "t"), ended_move.world.moves) == ([{1, 2, 3}], {})
+
+
+def test_an_ended_move_blocks_no_other_topic(ended_move):
+    ended_move.write("topics: {other: {replicas: 2}}")
+    assert (ended_move.manifest(*APPLY)[2], len(replicas(ended_move, "other")[0])) == (0, 2)
+
+
+def test_a_dead_replica_that_all_brokers_list_can_be_dropped(place):
+    place.script("topic t 1:124:12")
+    place.write("topics: {t: {replicas: 2}}")
+    assert (place.manifest(*APPLY)[2], replicas(place, "t")) == (0, [{1, 2}])
