@@ -151,3 +151,29 @@ def test_the_tables_and_the_metavar_fit_the_commands():
     )
     options = [param for param in params if isinstance(param, click.Option) and "bootstrap" in "".join(param.opts)]
     assert {option.metavar for option in options} == {ADDRESSES_METAVAR}
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "topics --list --bootstrap-server a:9092 kafka2",
+        "topics --bootstrap-server=a:9092 kafka2 --list",
+        "topics --list --bootstrap-server a:9092, kafka2",
+    ],
+)
+def test_a_stray_word_after_the_address_does_not_empty_a_list(line):
+    parsed = parse(line)
+    assert not parsed.command
+    assert "'kafka2' is not a valid argument here" in parsed.err
+    assert "Separate the addresses with commas" in parsed.err
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "topics --list orders --bootstrap-server a:9092",
+        "topics list --bootstrap-server a:9092 orders",
+    ],
+)
+def test_a_name_still_selects_from_a_list(line):
+    assert parse(line).values == parse("topics --list --bootstrap-server a:9092 --topic orders").values
