@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 import pytest
 
-from kcli.client.model import Broker, Cluster, Partition, Topic, TopicDescription, TopicPartition
+from kcli.client.model import Broker, Cluster, Partition, Reassignment, Topic, TopicDescription, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.doctor import plan as doctor
@@ -270,6 +270,26 @@ def test_the_disk_of_a_silent_broker_is_not_blamed(last_in_sync: tuple[int, ...]
     message, given_advice = findings("offline", cluster=TWO, contact_problems=slow, topics=(topic,))
     assert message == f"critical: No leader: 't-0'. {cause}"
     assert given_advice.startswith(advice)
+
+
+@pytest.mark.parametrize(
+    ("replicas", "cause"),
+    [
+        ((1, 2), "The logs are missing on brokers 1, 2, which are alive."),
+        ((3, 4), "Not alive: brokers 3, 4, which were last in sync."),
+    ],
+)
+def test_several_brokers_of_an_offline_partition_get_a_plural(replicas: tuple[int, ...], cause: str) -> None:
+    topic = TopicDescription(Topic("t", "", (Partition(0, None, replicas, replicas),)), (), 1, {})
+    assert findings("offline", cluster=TWO, topics=(topic,))[0] == f"critical: No leader: 't-0'. {cause}"
+
+
+def test_several_dead_targets_of_a_move_get_a_plural() -> None:
+    moves = {0: Reassignment("t", 0, (3, 4, 1), (3, 4), (1,))}
+    topic = TopicDescription(Topic("t", "", (Partition(0, 1, (3, 4, 1), (1,)),)), (), 1, moves)
+    message, advice, *_ = findings("reassignments", cluster=TWO, topics=(topic,))
+    assert message == "warning: Reassignments cannot finish because brokers 3, 4 are not alive: 't-0'."
+    assert advice.startswith("Start them.")
 
 
 def test_partitions_of_a_slow_broker_are_not_offline() -> None:
