@@ -32,3 +32,9 @@ def test_kerberos_needs_a_service_name_and_its_package(options: str, message: st
     configs = {"sasl.mechanism": "GSSAPI", "sasl.jaas.config": f"x.Krb5LoginModule required {options};"}
     with pytest.raises(SecurityError, match=message):
         sasl.start_authentication(configs, "localhost")
+
+
+def test_a_service_name_in_the_jaas_entry_needs_no_mechanism(monkeypatch) -> None:
+    monkeypatch.setitem(sys.modules, "gssapi", None)
+    with pytest.raises(SecurityError, match="GSSAPI needs the package gssapi"):
+        sasl.start_authentication({"sasl.jaas.config": "x.Krb5LoginModule required serviceName=kafka;"}, "localhost")

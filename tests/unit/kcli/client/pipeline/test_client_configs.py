@@ -62,6 +62,13 @@ def test_bootstrap_config_name_of_another_tool_is_harmless_if_an_address_is_give
     assert known_configs.unknown_configs(["securty.protocol"], addressed=True)[0].affects_connection
 
 
+def test_a_prefixed_security_config_is_harmless_only_beside_the_config_that_it_copies() -> None:
+    copy = "client.sasl.jaas.config"
+    assert known_configs.unknown_configs([copy, "sasl.jaas.config"]) == [known_configs.UnknownConfig(copy, None, False)]
+    assert known_configs.unknown_configs([copy, "sasl.mechanism"])[0].affects_connection
+    assert known_configs.unknown_configs(["securty.protocol", "protocol"])[0].affects_connection
+
+
 def test_typo_in_a_connection_config_name_is_always_detected() -> None:
     known = known_configs.PRODUCERS | known_configs.CONSUMERS
     for name in sorted(
