@@ -1,6 +1,7 @@
 """Each benchmark's result agrees with the stored records and with an injected delay, on a machine of any speed."""
 
 import json
+import re
 from collections import Counter
 from itertools import pairwise
 from random import Random
@@ -92,6 +93,34 @@ def test_two_consumers_count_each_record_once_and_show_a_stall(cluster, kcli, cl
     counts = [len(latencies_us(result[name])) for name in ("histogram", "end_to_end_histogram")]
     assert (result["records"], counts) == (200, [200, 200])
     assert result["elapsed_ms"] >= SHOWN_STALL_MS
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("client", ["kcli", "kafka-python"])
+def test_transaction_markers_and_a_refused_lookup_leave_no_records_unread(cluster, kcli, client):
+    kcli("perf produce a --num-records 20 --transactional-id committed")
+    line = f"perf consume a --duration 3s --latency -X isolation.level=read_committed --client {client}"
+    with cluster.fault("ListOffsets", topic="a", error="INVALID_REQUEST", skip=2, times=1):
+        assert b"Warning: The latency" not in kcli(line).stderr
+
+
+@pytest.mark.long
+def test_a_share_group_that_has_read_all_transactions_is_idle(kcli):
+    kcli("configs --alter --group idle --add-config share.auto.offset.reset=earliest")
+    kcli("perf produce a --num-records 20 --transactional-id committed")
+    assert b"The results leave out the last" in kcli("share-consumer-perf-test a --group idle --duration 4s").stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "line", ["produce z -X batch.size=900000", "sweep z --acks 1 --batch-sizes 900000", "mixed z -X batch.size=900000"]
+)
+def test_a_topic_with_a_codec_cannot_compress_the_letters_beyond_their_entropy(kcli, line):
+    """A random letter has 4.7 bits."""
+    kcli("topics create z --partitions 1 --config compression.type=zstd")
+    kcli(f"perf {line} --num-records 11000 -X linger.ms=200")
+    log_dirs = kcli("log-dirs --describe --topic-list z").stdout
+    assert int(re.search(rb'"size":(\d+)', log_dirs)[1]) > 0.55 * 11_000_000
 
 
 @pytest.mark.long

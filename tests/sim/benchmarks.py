@@ -85,6 +85,15 @@ class _CoarseNetwork(SimNetwork):
         self._changed.set()
 
 
+class _SerialAdmin(SimAdmin):
+    """Sends the lookups that follow a run one after the other, since only one thread can run the simulation."""
+
+    @contextmanager
+    def within(self, timeout_ms, **options):
+        with without_threads(), super().within(timeout_ms, **options):
+            yield
+
+
 class BenchmarkCluster:
     """A controller, and brokers from 1 on. `assignment` has the replicas of each partition of TOPIC."""
 
@@ -92,7 +101,7 @@ class BenchmarkCluster:
         self.loop = loop
         self._rng = rng
         self.nodes = loop.run_until_complete(self._start(max(map(max, assignment))))
-        self.admin = SimAdmin(loop, self.nodes)
+        self.admin = _SerialAdmin(loop, self.nodes)
         with without_threads():
             self.admin.create_topics([NewTopic(TOPIC, assignment=assignment, configs=topic_configs)])
         self.wait(0.2)

@@ -5,21 +5,29 @@ from random import Random
 
 import pytest
 
-from kcli.client.model import ConfigChange, ConfigResource
+from kcli.client.model import ConfigChange, ConfigResource, TopicPartition
 from kcli.perf.limits import MISSED
-from tests.sim.benchmarks import APPLICATION_RATE, CLIENT, TICK_S, benchmark_cluster
+from kcli.perf.log_offsets import count_unread
+from tests.sim.benchmarks import APPLICATION_RATE, CLIENT, TICK_S, TOPIC, benchmark_cluster
 from tests.sim.doors import BIRTH_MS
 from tests.support.thorough import seeds
 
+UNKNOWN = -1
 ONE_PARTITION = ((1,),)
 TWO_PARTITIONS = ((1,), (2,))
 CONSUME = "perf consume orders --from-latest --timeout 60000"
+SHARE = "share-consumer-perf-test orders --timeout 60000"
 # The buffer holds less than 1% of the records of a run, so those that wait in it do not decide the percentile.
 SMALL_BUFFER = "--record-size 100 -X batch.size=700 -X buffer.memory=700"
 
 
 def warnings(outcome):
     return [line for line in outcome.stderr.splitlines() if line.startswith("Warning")]
+
+
+def share_from_earliest(cluster):
+    earliest = ConfigChange("share.auto.offset.reset", "earliest")
+    cluster.admin.incremental_alter_configs({ConfigResource("group", "perf-share-consumer"): [earliest]})
 
 
 def test_a_consumer_misses_its_limit_if_a_broker_withholds_records_until_the_end():
@@ -31,15 +39,76 @@ def test_a_consumer_misses_its_limit_if_a_broker_withholds_records_until_the_end
     assert outcome.data["end_to_end_ms"]["p99"] < 1000
     assert (outcome.exit_code, outcome.data["limits"][0]["measured"]) == (MISSED, None)
     (warning,) = warnings(outcome)
-    assert re.match(r"Warning: The run ended after a wait of 3\.\d s for orders-1\. The latency leaves out", warning)
+    assert re.fullmatch(r"Warning: The latency leaves out (280|300) late records that did not arrive\.", warning)
 
 
-def test_an_idle_partition_of_a_dead_broker_fails_no_gate():
+def test_a_consumer_without_a_limit_warns_of_withheld_records():
     with benchmark_cluster(TWO_PARTITIONS) as cluster:
         cluster.start_application(0)
-        cluster.at(1, cluster.kill, 2)
-        outcome = cluster.kcli(f"{CONSUME} --duration 5s --latency --max-p99 1s")
+        cluster.start_application(1)
+        cluster.at(0.5, cluster.cut, 2, CLIENT)
+        outcome = cluster.kcli(f"{CONSUME} --duration 3s --latency")
+    assert (outcome.exit_code, len(warnings(outcome))) == (0, 1)
+
+
+def test_a_consumer_misses_its_limit_if_records_wait_for_a_follower():
+    with benchmark_cluster(((1, 2),)) as cluster:
+        cluster.start_application(0)
+        cluster.at(1, cluster.cut, 2, "node1")
+        outcome = cluster.kcli(f"{CONSUME} --duration 2500ms --latency --max-p99 1s")
+    assert outcome.exit_code == MISSED
+    assert re.search(r"The run ended with [46]0 late records unread", outcome.stderr)
+
+
+@pytest.mark.parametrize(
+    ("position", "with_backlog", "unread"), [(20, True, 120), (UNKNOWN, True, 80), (20, False, 80), (200, True, 0)]
+)
+def test_unread_records_count_from_the_position_or_the_start_of_the_run(position, with_backlog, unread):
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.start_application(0, until_s=2)
+        cluster.wait(2)
+        since_ms, before_ms = (BIRTH_MS + int(1000 * cluster.start_s) + time_ms for time_ms in (500, 1300))
+        positions = {TopicPartition(TOPIC, 0): position}
+        assert count_unread(cluster.admin, positions, since_ms, before_ms, with_backlog=with_backlog) == unread
+
+
+def test_a_consumer_behind_a_slow_link_meets_its_limit_while_the_producer_continues():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.start_application(0)
+        cluster.nodes.network.delay_range = (0.06, 0.06)
+        outcome = cluster.kcli(f"{CONSUME} --duration 3s --latency --max-p99 800ms")
     assert (outcome.exit_code, warnings(outcome)) == (0, [])
+
+
+@pytest.mark.parametrize("tool", [CONSUME, f"{CONSUME} --latency", SHARE], ids=["poll", "end to end", "share"])
+@pytest.mark.parametrize("is_stalled", [False, True], ids=["idle", "stalled"])
+def test_the_last_wait_of_a_consumer_counts_only_if_records_remain(tool, is_stalled):
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        share_from_earliest(cluster)
+        cluster.start_application(0, until_s=2.4 if is_stalled else 1.4)
+        if is_stalled:
+            cluster.at(1.5, cluster.cut, 1, CLIENT)
+            cluster.at(5, cluster.mend)
+        outcome = cluster.kcli(f"{tool} --duration 4500ms --max-p99 1500ms")
+    assert (outcome.exit_code, outcome.data["elapsed_ms"] > 4000) == (MISSED if is_stalled else 0, is_stalled)
+
+
+def test_a_pause_of_the_producers_is_no_stall():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        for _ in range(12):  # the records after the pause must be fewer than 1%
+            cluster.start_application(0, until_s=2)
+        cluster.start_application(0, since_s=4.6, until_s=4.8)
+        outcome = cluster.kcli(f"{CONSUME} --duration 5s --max-p99 1s")
+    assert (outcome.exit_code, outcome.data["latency_ms"]["max"] > 2000) == (0, True)
+
+
+def test_a_consumer_misses_its_limit_if_a_leader_does_not_say_whether_records_wait():
+    with benchmark_cluster(TWO_PARTITIONS) as cluster:
+        cluster.start_application(0, until_s=2)
+        cluster.at(1, cluster.kill, 2)
+        outcome = cluster.kcli(f"{CONSUME} --duration 2s --latency --max-p99 1s")
+    assert (outcome.exit_code, outcome.data["limits"][0]["measured"]) == (MISSED, None)
+    assert "Repeat the run when all leaders respond." in outcome.stderr
 
 
 def test_a_deleted_topic_is_no_stall():
@@ -68,12 +137,12 @@ def test_the_steady_state_of_a_consumer_includes_an_outage_across_the_end_of_the
     assert 5.8 <= steady["records"] / APPLICATION_RATE <= 7.2  # a second of the warm-up's records may arrive late
 
 
-def test_the_steady_state_of_a_consumer_leaves_out_a_pause_between_two_producers():
+def test_the_steady_state_of_a_consumer_begins_with_the_end_of_the_warmup_even_if_it_is_idle():
     with benchmark_cluster(ONE_PARTITION) as cluster:
         cluster.start_application(0, until_s=1)
         cluster.start_application(0, since_s=5)
         outcome = cluster.kcli(f"{CONSUME} --duration 7s --warmup-time 2s --min-rate 95")
-    assert (outcome.exit_code, outcome.data["steady"]["elapsed_ms"]) == (0, pytest.approx(2000, abs=250))
+    assert (outcome.exit_code, outcome.data["steady"]["elapsed_ms"]) == (MISSED, pytest.approx(5000, abs=250))
 
 
 def test_a_paced_mixed_run_misses_its_limit_if_its_producer_was_blocked():
@@ -82,27 +151,40 @@ def test_a_paced_mixed_run_misses_its_limit_if_its_producer_was_blocked():
         cluster.at(5, cluster.mend)
         outcome = cluster.kcli(f"perf mixed orders --num-records 2000 --throughput 1000 --max-p99 1s {SMALL_BUFFER}")
     assert outcome.data["end_to_end_ms"]["p99"] < 1000
-    assert (outcome.exit_code, outcome.data["limits"][0]["measured"]) == (MISSED, None)
-    (warning,) = warnings(outcome)
-    assert re.fullmatch(r"Warning: The producer was blocked for 4\.\d s, which the end-to-end latency .*", warning)
+    assert outcome.exit_code == MISSED
+    assert outcome.data["limits"][0]["measured"] == outcome.data["corrected_latency_ms"]["p99"]
 
 
-def test_a_mixed_run_that_falls_behind_its_schedule_meets_its_limit_with_fast_records():
+def test_a_mixed_run_misses_its_limit_if_due_records_are_never_sent():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.at(12, cluster.cut, 1, CLIENT)
+        cluster.at(14.5, cluster.mend)
+        outcome = cluster.kcli(f"perf mixed orders --duration 14s --throughput 200 --max-p99 2s {SMALL_BUFFER}")
+    assert (outcome.exit_code, "late records unsent" in outcome.stderr) == (MISSED, True)
+
+
+@pytest.mark.parametrize("tool", ["produce", "mixed"])
+def test_a_short_paced_run_with_few_records_meets_its_limit(tool):
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        outcome = cluster.kcli(f"perf {tool} orders --duration 2500ms --throughput 1 --max-p99 400ms")
+    assert (outcome.exit_code, outcome.data["records"]) == (0, 3)
+
+
+def test_a_mixed_run_that_falls_behind_its_schedule_misses_its_limit_despite_fast_records():
     with benchmark_cluster(ONE_PARTITION) as cluster:
         cluster.nodes.network.delay_range = (0.06, 0.06)
         outcome = cluster.kcli(f"perf mixed orders --num-records 200 --throughput 2000000 --max-p99 2s {SMALL_BUFFER}")
-    assert outcome.data["corrected_latency_ms"]["p99"] > 2000
-    assert (outcome.exit_code, warnings(outcome)) == (0, [])
+    assert outcome.data["corrected_latency_ms"]["p99"] > 2000 > outcome.data["end_to_end_ms"]["p99"]
+    assert (outcome.exit_code, "(schedule to ack) was" in outcome.stderr) == (MISSED, True)
 
 
-def test_round_trips_meet_their_limit_with_a_warning_if_one_of_them_stalls():
+def test_round_trips_miss_their_limit_if_one_of_them_stalls():
     with benchmark_cluster(ONE_PARTITION) as cluster:
         cluster.at(0.5, cluster.cut, 1, CLIENT)
         cluster.at(4.5, cluster.mend)
         outcome = cluster.kcli("e2e-latency --topic orders --num-records 150 --max-p99 1s")
-    (warning,) = warnings(outcome)
-    assert outcome.exit_code == 0
-    assert re.fullmatch(r"Warning: --max-p99 does not show a stall of [45]\.\d s, .* add --min-rate\.", warning)
+    assert outcome.exit_code == MISSED
+    assert re.search(r"during a stall of [45],\d+ ms", outcome.stderr)
 
 
 # --- a fault at a drawn moment
@@ -190,8 +272,7 @@ def test_the_gates_of_a_consumer_agree_with_the_stored_records(is_shared, seed):
     gates = f"--max-p99 {LIMIT_S}s --min-rate {min_rate}"
     with benchmark_cluster(TWO_PARTITIONS, seed) as cluster:
         if is_shared:
-            earliest = ConfigChange("share.auto.offset.reset", "earliest")
-            cluster.admin.incremental_alter_configs({ConfigResource("group", "perf-share-consumer"): [earliest]})
+            share_from_earliest(cluster)
         for partition in (0, 1):
             cluster.start_application(partition, since_s=0.1)
         broker, begin_s, end_s = draw_fault(cluster, seed, RUN_S / 2, [BEYOND_THE_END_S, LONG_S, SHORT_S])

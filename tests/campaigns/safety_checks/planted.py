@@ -393,6 +393,14 @@ KEEPING_DATA = (
         tests=("tests/unit/kcli/commands/perf/max_rate/test_topic.py",),
     ),
     GuardBug(
+        name="a-latency-limit-ignores-missing-records",
+        file="kcli/perf/limits.py",
+        old="    if is_met and (objection := stalls.objection(limit_ms, period, kind)):",
+        new="    if False and (objection := stalls.objection(limit_ms, period, kind)):",
+        harm="--max-p99 passes although records were never sent or read",
+        tests=("tests/unit/kcli/commands/consumer_perf_test/test_report.py",),
+    ),
+    GuardBug(
         name="the-room-of-a-perf-test-ignores-replicas",
         file="kcli/perf/disk_use.py",
         old="writing.bytes * copies <= free_bytes",

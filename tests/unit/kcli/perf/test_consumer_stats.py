@@ -112,17 +112,17 @@ def test_a_run_that_finishes_no_fetch_after_the_one_of_the_warmup_has_no_steady_
     assert (run.total.records, run.steady) == (300, None)
 
 
-def test_a_slow_fetch_that_began_in_the_warmup_is_not_part_of_the_steady_state():
+def test_the_steady_state_has_its_share_of_a_slow_fetch_that_began_in_the_warmup():
     task = TASK._replace(schedule=Schedule(900, warmup_ms=250))
     steady = measure([0, 0, 300] * 3, task, is_idle=False).run.steady
-    assert (steady.records, steady.elapsed_ms) == (600, 600)
+    assert (steady.records, steady.elapsed_ms) == (650, 650)
 
 
-@pytest.mark.parametrize(("duration_ms", "elapsed_ms"), [(1100, 600), (2000, 1400)])
+@pytest.mark.parametrize(("duration_ms", "elapsed_ms"), [(1100, 650), (2000, 1450)])
 def test_the_steady_state_leaves_out_the_last_unfinished_fetch_but_not_an_outage(duration_ms, elapsed_ms):
     task = TASK._replace(schedule=Schedule(duration_ms, warmup_ms=250))
     steady = measure([0, 0, 300] * 3, task, is_idle=False).run.steady
-    assert (steady.records, steady.elapsed_ms) == (600, elapsed_ms)
+    assert (steady.records, steady.elapsed_ms) == (650, elapsed_ms)
 
 
 @pytest.mark.parametrize("brokers", [1, 3])

@@ -2,9 +2,11 @@
 
 import pytest
 
+from kcli.client.pipeline.client_configs import ProducerConfig
 from kcli.errors import ConfigurationError
-from kcli.perf.disk_use import Room, TopicStorage, Writing, find_room
+from kcli.perf.disk_use import Room, TopicStorage, Writing, find_room, is_any_compressed
 from kcli.perf.limits import ENDLESS
+from kcli.perf.payloads import needs_wide_pool
 
 GB = 10**9
 FIVE_MILLION = Writing(5_000_000, 1000)
@@ -63,3 +65,19 @@ def test_unbounded_run_stops_before_the_disk_is_full() -> None:
     )
     assert (endless.limit(ENDLESS, runs=2), endless.failures(1_499_999, runs=2)) == (1_500_000, ())
     assert "nearly full" in endless.failures(1_500_000, runs=2)[0]
+
+
+@pytest.mark.parametrize(
+    ("codecs", "configs", "is_wide"),
+    [
+        (["producer", "uncompressed"], {"batch.size": "900000"}, False),
+        (["producer"], {"compression.type": "gzip"}, True),
+        (["producer", "zstd"], {}, True),
+        ([None], {"batch.size": "16384"}, False),
+        ([None], {"batch.size": "900000"}, True),
+        ([], {"batch.size": "900000"}, True),
+    ],
+)
+def test_values_come_from_the_wide_pool_if_a_codec_may_find_the_small_one_repeated(codecs, configs, is_wide):
+    topics = [TopicStorage.of(1, 1, {"compression.type": codec}) for codec in codecs]
+    assert needs_wide_pool(ProducerConfig.of(configs), is_any_compressed(topics)) is is_wide

@@ -6,7 +6,7 @@ import pytest
 
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerStats, ConsumerTask, Poll
-from kcli.perf.limits import ENDLESS
+from kcli.perf.limits import ENDLESS, Stalls
 from kcli.perf.model import Latencies, Schedule, SentRecords
 from kcli.perf.payloads import random_letters
 from kcli.perf.producer_run import ProducerLoad, ProducerResult, ProducerStats
@@ -114,3 +114,24 @@ def test_the_histograms_of_consumers_have_each_record_once(stall_ms):
 def test_records_that_have_waited_for_a_consumer_to_join_are_not_part_of_the_steady_state():
     run = measure_consumer(StallingConsumer(range(600)), *new_workers(1)).run
     assert (run.total.end_to_end.max_ms, run.steady.end_to_end.max_ms) == (600 + STEP_MS, STEP_MS)
+
+
+def run_producer(load, sent_ms, acknowledged_ms, end_ms):
+    """Send a record at each of the times `sent_ms`."""
+    stats = ProducerStats(load, ProgressBar(Presentation()))
+    stats.start(0, late_ms=0)
+    for index, times_ms in enumerate(zip(sent_ms, acknowledged_ms, strict=True)):
+        stats.sent += 1
+        stats.add_acknowledged(SentRecords(times_ms[0], index, 10), [0], times_ms[1])
+    return stats.finish(end_ms, None, {})
+
+
+def test_a_producer_on_schedule_does_not_make_up_for_the_unsent_records_of_another():
+    load = ProducerLoad(TOPICS, ENDLESS, random_letters(10), Schedule(1000), 1000 / STEP_MS, max_p99_ms=300)
+    results = [run_producer(load, times_ms, times_ms, 1000) for times_ms in (DUE_TIMES_MS, DUE_TIMES_MS[:50])]
+    assert ProducerResult.merged(results, None).stalls == Stalls(unsent=20)
+
+
+def test_a_stall_that_begins_in_the_warmup_counts_from_its_end():
+    load = ProducerLoad(TOPICS, ENDLESS, random_letters(10), SCHEDULE)
+    assert run_producer(load, [100, 900], [900, 910], 1000).stalls == Stalls(longest_ms=900 - WARMUP_MS)

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from kcli.client.model import TopicPartition
 from kcli.commands.consumer_perf_test.report import CLOCKS, make_report, start_progress
 from kcli.perf.consumer_stats import ConsumerResult, ConsumerTask
+from kcli.perf.limits import NO_STALLS, Stalls
 from kcli.perf.model import Interval, Schedule, StatsWindow
 from kcli.perf.perf_consumers import NO_RECORDS
 from kcli.presentation import Presentation
@@ -18,10 +18,10 @@ TERMINAL = Presentation(is_short_form=True, is_terminal=True)
 IDLE = "The results leave out the last 3 s, which were idle."
 
 
-def report(options, run=None, presentation=PIPE, **fields):
+def report(options, run=None, presentation=PIPE, stalls=NO_STALLS, **fields):
     result = ConsumerResult(run or run_of(1000), joined_ms=0, timed_out=False, idle_ms=0)._replace(**fields)
     request = parse_request(f"perf consume orders {options}")
-    return make_report(result, request, Schedule(), {"client.id": "bench"}, presentation)
+    return make_report(result, stalls, request, Schedule(), {"client.id": "bench"}, presentation)
 
 
 def facts(text):
@@ -116,12 +116,11 @@ def test_detailed_rows_add_up_the_intervals(capsys):
 
 
 @pytest.mark.parametrize(
-    ("stall_ms", "partitions", "warns", "exit_code"),
-    [(1900, 2, False, 0), (2500, 2, True, 2), (2500, 100, True, 0)],
+    ("unread", "slow", "warns", "exit_code"), [(0, 0, False, 0), (10, 0, True, 0), (11, 0, True, 2), (6, 6, True, 2)]
 )
-def test_a_stall_misses_the_limit_if_it_can_hide_one_percent_of_the_records(stall_ms, partitions, warns, exit_code):
+def test_the_limit_is_missed_if_unread_and_slow_records_together_are_over_one_percent(unread, slow, warns, exit_code):
     run = run_of(1000)
-    run.total.end_to_end.add(5, 1000)
-    stalls_ms = {TopicPartition("orders", index): 0 if index else stall_ms for index in range(partitions)}
-    result = report("--latency --max-p99 1s", run, stalls_ms=stalls_ms)
-    assert ("wait of 2.5 s for orders-0." in result.advice, result.exit_code) == (warns, exit_code)
+    run.total.end_to_end.add(5, 1000 - slow)
+    run.total.end_to_end.add(1500, slow)
+    result = report("--latency --max-p99 1s", run, stalls=Stalls(unread=unread))
+    assert (f"leaves out {unread} late records" in result.advice, result.exit_code) == (warns, exit_code)

@@ -68,24 +68,27 @@ def test_json_has_the_options_that_repeat_the_run(options, seed, warmup):
 
 
 @pytest.mark.parametrize(
-    ("options", "stalled_records", "stall_ms", "warns", "exit_code"),
+    ("options", "stalled_records", "stall_ms", "blames_stall", "exit_code"),
     [
-        ("--max-p99 1s", 5, 8000, True, 0),
+        ("--max-p99 1s", 5, 8000, True, 2),
         ("--max-p99 1s", 50, 8000, False, 2),
         ("--max-p99 1s", 5, 1900, False, 0),
         ("--max-p99 10s", 5, 8000, False, 0),
         ("", 5, 8000, False, 0),
     ],
 )
-def test_a_run_without_a_throughput_warns_of_a_long_stall_that_its_limit_does_not_show(
-    options, stalled_records, stall_ms, warns, exit_code
+def test_a_run_without_a_throughput_misses_its_limit_after_a_long_stall(
+    options, stalled_records, stall_ms, blames_stall, exit_code
 ):
     run = run_of(1000)
     run.total.end_ms += stall_ms
     run.total.add(run.total.end_ms, stall_ms, stalled_records, 100 * stalled_records)
     result = report(f"--duration 10s {options}", run=run)
-    warning = (
-        "Warning: --max-p99 does not show a stall of 8 s, during which few records were sent. "
-        "To include stalls, set a --throughput."
-    )
-    assert (result.advice, result.exit_code) == (warning if warns else "", exit_code)
+    assert ("during a stall of 8,000 ms" in "".join(result.failures), result.exit_code) == (blames_stall, exit_code)
+
+
+@pytest.mark.parametrize(("overdue", "exit_code"), [(1, 0), (2, 2)])
+def test_a_paced_run_misses_its_limit_if_over_one_percent_of_its_records_are_late_and_unsent(overdue, exit_code):
+    run = run_of(100)
+    run.total.from_due.add(5, 100)
+    assert report("--duration 2s --throughput 100 --max-p99 1s", run=run, overdue=overdue).exit_code == exit_code
