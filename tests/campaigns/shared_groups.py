@@ -1,6 +1,6 @@
 """kcli, Java's consumer and librdkafka continue from one another's commits, on a KRaft release of Apache Kafka.
 
-Only the newest release takes commits by topic id, so only there do kcli's commits have leader epochs.
+Only the newest release takes commits by topic id, and kcli's commits must have leader epochs either way.
 """
 
 import os
@@ -37,15 +37,21 @@ class Readers:
             *arguments, KCLI_BOOTSTRAP_SERVER=self._cluster.bootstrap, XDG_STATE_HOME=str(self._directory)
         )
 
-    def run_kcli(self, *arguments: str) -> list[bytes]:
+    def run_kcli(self, *arguments: str, exit_code: int = 0) -> list[bytes]:
         with self.start_kcli(*arguments) as command:
             result = command.wait(COMMAND_S)
-        assert result.returncode == 0, result
+        assert result.returncode == exit_code, result
         self.kcli_messages = result.stderr
         return result.stdout.split()
 
     def kcli(self, group: str, count: int) -> list[bytes]:
         return self.run_kcli("consume", TOPIC, "--group", group, "--from-beginning", "--max-messages", str(count))
+
+    def stop_and_reset(self, group: str, advice: str) -> None:
+        """Expect kcli to stop at the loss, and run the reset that it prints after these words."""
+        assert self.run_kcli("consume", TOPIC, "--group", group, "--until", "latest", exit_code=1) == []
+        assert b"orders-0 has lost its records from offset 5 on" in self.kcli_messages, self.kcli_messages
+        self.run_kcli(*self.kcli_messages.decode().partition(f" {advice}: kcli ")[2].splitlines()[0].split())
 
     def java(self, group: str, count: int) -> list[bytes]:
         selection = ("--topic", TOPIC, "--group", group, "--from-beginning", "--max-messages", str(count))
@@ -68,7 +74,6 @@ class Campaign:
         self._cluster = cluster
         (self._broker,) = cluster.brokers
         self._readers = Readers(cluster, directory)
-        self._commits_by_id = cluster.version == kafka.VERSION
 
     def take_turns(self) -> None:
         """kcli hands over at the last record of a leader epoch, and within the next one."""
@@ -80,7 +85,7 @@ class Campaign:
         for other in (readers.java, readers.librdkafka):
             group = f"turns-{other.__name__}"
             assert readers.kcli(group, 2) == values("a", 2)
-            assert self._committed(group) == CommittedOffset(2, 0 if self._commits_by_id else -1)
+            assert self._committed(group) == CommittedOffset(2, 0)
             assert other(group, 1) + readers.kcli(group, 1) == values("b", 2)
             assert b"has lost" not in readers.kcli_messages, readers.kcli_messages
             assert other(group, 1) == [b"b2"]
@@ -95,23 +100,26 @@ class Campaign:
         for other in others:
             name = other.__name__
             assert other(f"from-{name}", 8) == other(f"only-{name}", 8) == readers.kcli(f"to-{name}", 8)
+        assert readers.kcli("only-kcli", 8) == readers.kcli("no-rewind", 8)
         self._broker.stop()
         os.truncate(segment, size)
         self._broker.start()
         self._produce(values("new", 4))
         for other in others:
             name = other.__name__
-            assert readers.kcli(f"from-{name}", 1) == [b"new3"]
-            assert b"orders-0 has lost its records from offset 5 on" in readers.kcli_messages, readers.kcli_messages
-            readers.run_kcli(*readers.kcli_messages.decode().partition(" run: kcli ")[2].splitlines()[0].split())
+            readers.stop_and_reset(f"from-{name}", "run")
             assert readers.kcli(f"from-{name}", 4) == values("new", 4)
             # With an epoch, a client treats kcli's commit like its own.
-            expected = other(f"only-{name}", 1) if self._commits_by_id else [b"new3"]
+            expected = other(f"only-{name}", 1)
             assert other(f"to-{name}", 1) == expected, name
             print_result(f"{self._cluster.version}: after a loss, {name} continues kcli's group with {expected}")
+        readers.stop_and_reset("only-kcli", "run")
+        assert readers.kcli("only-kcli", 4) == values("new", 4)
+        readers.stop_and_reset("no-rewind", "instead")
+        assert readers.kcli("no-rewind", 1) == [b"new3"]
 
     def recreate_topic(self) -> None:
-        """A paused member commits offset 9 in a new topic. By name, that offset is out of range, and has no epoch."""
+        """A paused member must not commit its offset 9 in a new topic, which has more records than that."""
         readers = self._readers
         options = ("--group", "late", "--from-beginning", "-X", "auto.commit.interval.ms=600000")
         with readers.start_kcli("consume", TOPIC, *options) as member:
@@ -119,7 +127,7 @@ class Campaign:
             member.process.send_signal(signal.SIGSTOP)
             readers.run_kcli("topics", "delete", TOPIC, "--yes")
             readers.run_kcli("topics", "create", TOPIC)
-            self._produce(values("again", 12 if self._commits_by_id else 3))
+            self._produce(values("again", 12))
             member.process.send_signal(signal.SIGTERM)
             member.process.send_signal(signal.SIGCONT)
             printed = member.wait(COMMAND_S).stdout

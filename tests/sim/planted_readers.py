@@ -27,6 +27,14 @@ READER_BUGS = (
         "after a log has lost its last records, a group silently skips those that replace them",
     ),
     (
+        "a-commit-by-name-has-no-epoch",
+        "reader",
+        "kcli/client/consumer/group/effect_runner.py",
+        "origin if partition.topic in ids and now_ms < expiry_ms else",
+        "origin if False else",
+        "before Kafka 4.2, a group silently skips the records that replace lost ones",
+    ),
+    (
         "no-heartbeats-while-somebody-reads",
         "reader",
         "kcli/commands/console_consumer/group_printer.py",

@@ -1,8 +1,8 @@
 """The properties of the reader world: a group prints each surviving record once, and commits only what it has printed.
 
-A member that resumes at an offset which a truncated log has lost skips the new records before it, or finds it out of
-range. It must warn of all these records, and of no others. As the manual says, it cannot do that if the commit has no
-leader epoch: in this world, if a transaction has made it, or the coordinator accepts no topic ids.
+A member must stop rather than resume at an offset that a truncated log has lost, and must stop at no other. The world
+then runs the reset that the member has printed. So a skipped record is a failure, unless the commit has no leader
+epoch: in this world, if a transaction or a reset has made it.
 """
 
 import re
@@ -15,14 +15,13 @@ from kcli.client.model import TopicPartition
 from tests.sim.reader_topics import Topics
 
 BEYOND_THE_END = 1_000_000
-LOSS_WARNING = re.compile(r"(\S+)-(\d+) has lost its records from offset (\d+) on, unless .* committed offset (\d+) ")
+ADVISED_RESET = re.compile(r"groups reset g -t (\S+):(\d+) --to-offset (\d+)")
 
 
-class LossWarning(NamedTuple):
+class Stop(NamedTuple):
     partition: TopicPartition
-    offsets: range
-    truncation_count: int  # of all partitions, before the warning
-    is_true: bool  # whether the log was truncated at the first offset, and the group has not read the new record there
+    lost_offset: int
+    is_needed: bool  # whether the log was truncated at that offset, and the group has not read the new record there
 
 
 def selects(selection: TopicSelection, topic: str) -> bool:
@@ -30,11 +29,12 @@ def selects(selection: TopicSelection, topic: str) -> bool:
 
 
 class Judge:
-    def __init__(self, topics: Topics, *, has_epochs: bool) -> None:
+    def __init__(self, topics: Topics) -> None:
         self._topics = topics
-        self._has_epochs = has_epochs
-        self._transaction_offsets = defaultdict[TopicPartition, set[int]](set)
-        self.warnings: list[LossWarning] = []
+        self._offsets_without_epochs = defaultdict[TopicPartition, set[int]](set)
+        self._with_transactions = set[TopicPartition]()
+        self.stops: list[Stop] = []
+        self.advised_resets: dict[TopicPartition, int] = {}  # that have yet to be run
         self.printed = Counter[bytes]()  # or processed by a transaction
         self.start_offsets = defaultdict[TopicPartition, set[int]](set)  # where members have begun to read
         self.has_lost_members = False  # a coordinator has crashed, so they could not commit their last records
@@ -48,18 +48,22 @@ class Judge:
         self.printed.update(lines)
 
     def on_transaction(self, partition: TopicPartition, offset: int) -> None:
-        self._transaction_offsets[partition].add(offset)
+        self._offsets_without_epochs[partition].add(offset)
+        self._with_transactions.add(partition)
         self.printed.update([line for line in self._topics.logs[partition][:offset] if line not in self.printed])
 
     def on_notice(self, text: str) -> None:
-        if match := LOSS_WARNING.match(text):
-            partition = TopicPartition(match[1], int(match[2]))
-            offsets = range(int(match[3]), int(match[4]))
-            is_lost = any(lost.start == offsets.start for lost in self._losses(partition))
-            is_read = any(line in self.printed for line in self._topics.logs[partition][offsets.start :])
-            self.warnings.append(
-                LossWarning(partition, offsets, len(self._topics.truncations), is_lost and not is_read)
-            )
+        for topic, index, digits in ADVISED_RESET.findall(text):
+            partition, offset = TopicPartition(topic, int(index)), int(digits)
+            is_lost = any(lost.start == offset for lost in self._losses(partition))
+            is_read = any(line in self.printed for line in self._topics.logs[partition][offset:])
+            self.stops.append(Stop(partition, offset, is_lost and not is_read))
+            self.advised_resets[partition] = offset
+
+    def on_reset(self) -> None:
+        for partition, offset in self.advised_resets.items():
+            self._offsets_without_epochs[partition].add(offset)
+        self.advised_resets = {}
 
     def unprinted(self, selections: Collection[TopicSelection]) -> set[bytes]:
         """Return the records of these topics that the group has yet to print."""
@@ -79,9 +83,9 @@ class Judge:
                     skipped = [line for line in skipped if self._topics.epoch_of[line] <= epochs[partition]]
                 assert not skipped, f"committed, but not printed: {self.describe(skipped)}"
 
-    def check_warnings(self) -> None:
-        false_warnings = [warning for warning in self.warnings if not warning.is_true]
-        assert self.has_lost_members or not false_warnings, f"nothing was skipped: {false_warnings}"
+    def check_stops(self) -> None:
+        needless_stops = [stop for stop in self.stops if not stop.is_needed]
+        assert self.has_lost_members or not needless_stops, f"nothing would have been skipped: {needless_stops}"
 
     def check_repeats(self) -> None:
         may_be_reset = {
@@ -89,7 +93,7 @@ class Judge:
             for partition, starts in self.start_offsets.items()
             if BEYOND_THE_END in starts or self._skipped_for_lack_of_epochs(partition, starts)
         }
-        may_be_reset |= {warning.partition for warning in self.warnings}
+        may_be_reset |= self._with_transactions & {stop.partition for stop in self.stops}  # a reset can undo one
         partition_of = self._topics.partition_of
         twice = [line for line, count in self.printed.items() if count > 1 and partition_of[line] not in may_be_reset]
         assert self.has_lost_members or not twice, f"printed twice: {self.describe(twice)}"
@@ -99,13 +103,12 @@ class Judge:
         return ", ".join(f"{count} records of {partition}" for partition, count in sorted(counts.items()))
 
     def _unprinted(self, partition: TopicPartition, starts: Collection[int], end: int | None = None) -> list[bytes]:
-        left_out = self._skipped_for_lack_of_epochs(partition, starts) | self._skipped_with_warning(partition)
+        left_out = self._skipped_for_lack_of_epochs(partition, starts)
         log = self._topics.logs[partition][:end]
         return [line for offset, line in enumerate(log) if line not in self.printed and offset not in left_out]
 
     def _skipped_for_lack_of_epochs(self, partition: TopicPartition, starts: Collection[int]) -> set[int]:
-        if self._has_epochs:
-            starts = self._transaction_offsets[partition].intersection(starts)
+        starts = self._offsets_without_epochs[partition].intersection(starts)
         losses = self._losses(partition)
         return {
             offset
@@ -115,21 +118,5 @@ class Judge:
             for offset in range(min(later.start for later in losses[index:]), start)
         }
 
-    def _skipped_with_warning(self, partition: TopicPartition) -> set[int]:
-        """A warning does not cover the records that a later truncation puts at its offsets.
-
-        The exception is a truncation at its first offset, after which a member would only repeat the same words.
-        """
-        return {
-            offset
-            for warning in self.warnings
-            if warning.partition == partition
-            for offset in warning.offsets
-            if all(
-                offset < lost.start or lost.start == warning.offsets.start
-                for lost in self._losses(partition, first=warning.truncation_count)
-            )
-        }
-
-    def _losses(self, partition: TopicPartition, first: int = 0) -> list[range]:
-        return [lost for truncated, lost in self._topics.truncations[first:] if truncated == partition]
+    def _losses(self, partition: TopicPartition) -> list[range]:
+        return [lost for truncated, lost in self._topics.truncations if truncated == partition]

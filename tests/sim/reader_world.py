@@ -8,10 +8,11 @@ whether an application commits offsets for the group in transactions.
 
 After each life of a member, it has printed only what it selected, and the group has committed only what was printed.
 The last members must catch up while they run, because one more rebalance would heal a stall. In the end, every record
-has been printed exactly once; reader_judge.py names the exceptions.
+has been printed exactly once; reader_judge.py names the exceptions. If a member stops because a log has lost records,
+the world stops the others, and resets the group as the member has advised.
 
 With every fourth seed, partitions also move between brokers, and decoding a batch can outlast the session timeout.
-With every fifth seed, the coordinator accepts no commits by topic id, and so gets no leader epochs.
+With every fifth seed, the coordinator accepts no commits by topic id.
 The fetcher's index of partitions is checked before each poll.
 """
 
@@ -27,8 +28,14 @@ from math import inf
 from random import Random
 
 from kcli.client.connection import Connection
+from kcli.client.consumer.group.effects import MemberEpoch
 from kcli.client.consumer.group.group_configs import PACKAGE, GroupConfig
-from kcli.client.consumer.group.group_requests import read_committed_epochs, read_committed_offsets
+from kcli.client.consumer.group.group_requests import (
+    commit_errors,
+    offset_commit_request,
+    read_committed_epochs,
+    read_committed_offsets,
+)
 from kcli.client.consumer.topic_subscription import TopicSelection
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import FetchConfig
@@ -66,6 +73,7 @@ SELECTIONS = (
 )
 NO_LIMIT = 1 << 60
 CATCH_UP_S = 30
+STOP_S = 60
 COMMITS_BY_NAME = {ApiKey.OFFSET_COMMIT: 9}  # the newest version before Kafka 4.2
 PROPERTIES = {
     "offsets.topic.num.partitions": "1",
@@ -106,7 +114,7 @@ class Report:
     signals: int = 0
     crashes: int = 0
     left: int = 0  # how often a member left the group because its output was blocked
-    warnings: int = 0  # that a log has lost records before a committed offset
+    stops: int = 0  # because a log has lost records before a committed offset
 
 
 class Pipe:
@@ -198,7 +206,7 @@ class World:
         self.nodes = SimNodes(rng, **shape, properties=PROPERTIES | (SLOW_FENCING if self._is_busy else {}))
         self.topics = topics = Topics(self.nodes, self._trace)
         self._commits_by_id = seed % 5 != 4
-        self._judge = Judge(topics, has_epochs=self._commits_by_id)
+        self._judge = Judge(topics)
         self._manner = rng.choice(MANNERS)
         self._static = rng.random() < 0.4
         self._grows = rng.random() < 0.6
@@ -209,6 +217,8 @@ class World:
         self._running: dict[Life, Pipe] = {}
         self._changing = asyncio.Lock()  # no broker crashes during a transaction, whose result must be certain
         self._starting = asyncio.Lock()
+        self._resetting = asyncio.Lock()
+        self._catch_up_deadline_s = 0.0
 
     async def run(self) -> Report:
         self._trace(f"members have {self._manner}, and are {'static' if self._static else 'dynamic'}")
@@ -221,13 +231,16 @@ class World:
         last_lives = [Life(self.rng.choice(self._selections), str(slot)) for slot in range(self.rng.randint(1, 3))]
         ends = self._loop.time() + 50
         await asyncio.gather(self._change_and_catch_up(last_lives), *(self._slot(life, ends) for life in last_lives))
-        while await self._live(Life(ALL_TOPICS, reset=self._reset("latest"), timeout_ms=12_000)):
+        while (
+            await self._live(Life(ALL_TOPICS, reset=self._reset("latest"), timeout_ms=12_000))
+            or self._judge.advised_resets
+        ):
             self._trace("the group had more to print")
         lost = self._judge.unprinted([ALL_TOPICS])
         assert not lost, f"never printed: {self._judge.describe(lost)}"
         self._judge.check_repeats()
-        self._judge.check_warnings()
-        self.report.warnings = len(self._judge.warnings)
+        self._judge.check_stops()
+        self.report.stops = len(self._judge.stops)
         self.report.records = len(self.topics.partition_of)
         self.report.crashes = self.topics.crashes
         return self.report
@@ -245,9 +258,10 @@ class World:
                 for change in self._changes:
                     if self.rng.random() < 0.25:
                         await change()
-        deadline_s = self._loop.time() + CATCH_UP_S
+        self._catch_up_deadline_s = self._loop.time() + CATCH_UP_S
         while stalled := self._unprinted(*(life.selection for life in last_lives)):
-            assert self._loop.time() < deadline_s, f"the running members do not read {self._judge.describe(stalled)}"
+            is_in_time = self._loop.time() < self._catch_up_deadline_s or self._judge.advised_resets
+            assert is_in_time, f"the running members do not read {self._judge.describe(stalled)}"
             await asyncio.sleep(1)
         for life in last_lives:
             life.signal_s = self._loop.time()
@@ -269,18 +283,41 @@ class World:
             client.hosts.close()
 
     async def _committed_offsets(self) -> tuple[dict[TopicPartition, int], dict[TopicPartition, int]]:
-        """Return the offsets and their leader epochs. Asks each broker in turn until the coordinator responds."""
+        """Return the offsets and their leader epochs."""
+        response = await self._call_coordinator(
+            ApiKey.OFFSET_FETCH, OffsetFetchRequest("g", None), lambda response: read_committed_offsets(response)[0]
+        )
+        return read_committed_offsets(response)[1], read_committed_epochs(response)
+
+    async def _run_advised_resets(self) -> None:
+        """As an operator, wait until the members have stopped, and commit the offsets that they have printed."""
+        async with self._resetting:
+            if not self._judge.advised_resets:
+                return
+            deadline_s = self._loop.time() + STOP_S
+            while self._running:
+                assert self._loop.time() < deadline_s, "the members do not stop"
+                await asyncio.sleep(0.2)
+            self._trace(f"the group is reset to {self._judge.advised_resets}")
+            request = offset_commit_request(GroupConfig("g"), MemberEpoch(), self._judge.advised_resets)
+            await self._call_coordinator(
+                ApiKey.OFFSET_COMMIT, request, lambda response: any(commit_errors(response).values())
+            )
+            self._judge.on_reset()
+            self._catch_up_deadline_s = self._loop.time() + CATCH_UP_S
+
+    async def _call_coordinator(self, api_key: int, request, has_failed):
+        """Ask each broker in turn until one succeeds."""
         for node in 100 * self.nodes.brokers:
             client = self.nodes.client(node)
-            client.use(ApiKey.OFFSET_FETCH, 7)
+            client.use(api_key, 7)
             with suppress(Broken):  # the broker is down
-                response = await client.call(ApiKey.OFFSET_FETCH, OffsetFetchRequest("g", None))
+                response = await client.call(api_key, request)
                 client.disconnect()
-                error, offsets = read_committed_offsets(response)
-                if not error:
-                    return offsets, read_committed_epochs(response)
+                if not has_failed(response):
+                    return response
             await asyncio.sleep(0.2)
-        raise AssertionError("the group has no coordinator")
+        raise AssertionError(f"no coordinator accepts {request}")
 
     # --- the readers
 
@@ -327,6 +364,7 @@ class World:
 
     async def _live(self, life: Life) -> int:
         """Run a consumer, judge it, and return how many records it has printed."""
+        await self._run_advised_resets()
         self.report.lives += 1
         name = f"reader{self.report.lives}"
         pipe = self._running[life] = Pipe(Turns(), self.rng, quick=not life.is_slow)
@@ -367,7 +405,7 @@ class World:
         assignment = frozenset[TopicPartition]()
 
         def check() -> None:
-            if self._loop.time() >= life.signal_s:
+            if self._loop.time() >= life.signal_s or self._judge.advised_resets:
                 raise Stopped(signal.SIGTERM)
 
         def observe(consumer: group_reader.MemberReader) -> None:

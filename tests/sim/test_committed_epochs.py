@@ -7,6 +7,7 @@ from contextlib import closing, contextmanager
 import pytest
 
 from kcli.client.consumer.group import group_requests
+from kcli.client.consumer.group.effect_runner import CONFIRMED_MS
 from kcli.client.consumer.group.group_configs import GroupConfig
 from kcli.client.consumer.read_log import OffsetOrigin
 from kcli.client.model import TopicPartition
@@ -20,6 +21,7 @@ from tests.sim.reader_world import CLASSIC, COMMITS_BY_NAME, MANNERS
 
 T0 = TopicPartition("t", 0)
 RARE_COMMITS = {"auto.commit.interval.ms": "600000"}
+BY_ID_AND_BY_NAME = pytest.mark.parametrize("versions", [{}, COMMITS_BY_NAME], ids=["by id", "by name"])
 
 
 class EpochCluster(Cluster):
@@ -65,15 +67,16 @@ class EpochCluster(Cluster):
         return await client.call(api_key, request)
 
 
-def loss_warning(lost, committed):
+def loss_error(lost, committed):
     return (
         f"t-0 has lost its records from offset {lost} on, unless a client has committed offset {committed} of the "
         "group g with a wrong leader epoch.\nTo read the records that have replaced them, stop the group and run: "
-        f"kcli groups reset g -t t:0 --to-offset {lost}"
+        f"kcli groups reset g -t t:0 --to-offset {lost}\n"
+        "If no records were lost, drop the epochs instead: kcli groups reset g -t t --shift-by 0"
     )
 
 
-def loss_warnings(run):
+def loss_errors(run):
     return [notice for notice in run.notices if "wrong leader epoch" in notice]
 
 
@@ -94,54 +97,98 @@ async def test_a_commit_has_the_epoch_of_the_last_printed_record():
     assert await cluster.committed() == (10, 0)
     second = await cluster.consume(CLASSIC, "t", max_records=1)
     assert await cluster.committed() == (11, cluster.epoch_at(10))
-    assert (first.lines + second.lines, loss_warnings(second)) == (cluster.log("t")[:11], [])
+    assert (first.lines + second.lines, loss_errors(second)) == (cluster.log("t")[:11], [])
 
 
-async def test_a_commit_by_name_has_no_epoch():
-    """It can reach a recreated topic, where Java's consumer would wait for that epoch."""
+async def test_a_commit_by_name_has_its_epoch_unless_the_confirmation_of_the_topic_is_old(tmp_path):
+    """It could reach a recreated topic, where Java's consumer would wait for that epoch."""
     cluster = await EpochCluster().start()
     cluster.newest_versions = COMMITS_BY_NAME
+    await cluster.consume(CLASSIC, "t", max_records=5)
+    assert await cluster.committed() == (5, 0)
+    with cluster.faults(tmp_path) as add_fault:
+        member = asyncio.ensure_future(cluster.consume(RARE_COMMITS | {"metadata.max.age.ms": "600000"}, "t"))
+        await asyncio.sleep(2)
+        add_fault("Metadata", delay=CONFIRMED_MS / 1000)
+        assert (await member).exit_code == 0
+    assert await cluster.committed() == (10, -1)
+
+
+async def test_a_commit_has_no_epoch_if_topics_have_no_ids():
+    cluster = await EpochCluster().start()
+    cluster.newest_versions = COMMITS_BY_NAME | {ApiKey.METADATA: 9}
     await cluster.consume(CLASSIC, "t", until_end=True)
     assert await cluster.committed() == (10, -1)
 
 
+@BY_ID_AND_BY_NAME
 @pytest.mark.parametrize("manner", MANNERS[1:], ids=["range", "cooperative", "consumer"])
-async def test_a_member_warns_of_a_loss_between_two_runs_until_the_group_moves_on(manner):
+async def test_a_member_stops_at_a_loss_between_two_runs_until_the_group_is_reset(manner, versions):
     cluster = await EpochCluster().start()
+    cluster.newest_versions = versions
     await cluster.topics.append(T0, 5)
     await cluster.consume(manner, "t", until_end=True)
     await cluster.topics.lose_batches(T0)
-    await cluster.topics.append(T0, 5)
-    at_end = await cluster.consume(manner, "t", until_end=True)
-    assert (at_end.exit_code, at_end.lines, loss_warnings(at_end)) == (0, [], [loss_warning(10, 15)])
-    assert await cluster.committed() == (15, 0)
-    await cluster.topics.append(T0, 2)
-    behind = await cluster.consume(manner, "t", until_end=True)
-    assert (behind.lines, loss_warnings(behind)) == (cluster.log("t")[15:], [loss_warning(10, 15)])
-    assert loss_warnings(await cluster.consume(manner, "t", until_end=True)) == []
+    for count in (5, 2):  # the group is at the end, and then behind it
+        await cluster.topics.append(T0, count)
+        run = await cluster.consume(manner, "t", until_end=True)
+        assert (run.exit_code, run.lines, loss_errors(run)) == (1, [], [loss_error(10, 15)])
+        assert await cluster.committed() == (15, 0)
+    await cluster.commit(10, epoch=-1)
+    run = await cluster.consume(manner, "t", until_end=True)
+    assert (run.exit_code, run.lines) == (0, cluster.log("t")[10:])
 
 
-async def test_a_rebalance_does_not_repeat_the_warning():
+@pytest.mark.parametrize("offset", [12, 20], ids=["an old epoch, as Sarama commits it", "beyond the end"])
+async def test_an_epoch_stops_a_group_without_moving_it(offset):
     cluster = await EpochCluster().start_with_two_epochs()
-    await cluster.commit(15, epoch=0)
-    run, _ = await asyncio.gather(cluster.consume(CLASSIC, "t"), after(2, cluster.consume(CLASSIC, "u", max_records=1)))
-    assert loss_warnings(run) == [loss_warning(10, 15)]
+    await cluster.commit(offset, epoch=0)
+    run = await cluster.consume(CLASSIC, "t")
+    assert (run.exit_code, run.lines, loss_errors(run)) == (1, [], [loss_error(10, offset)])
+    assert await cluster.committed() == (offset, 0)
 
 
 @pytest.mark.parametrize(
-    ("offset", "epoch", "reset", "start", "warnings"),
-    [
-        pytest.param(12, 0, "none", 12, [loss_warning(10, 12)], id="an old epoch, as Sarama commits it"),
-        pytest.param(12, 77, "none", 12, [], id="the epoch of another cluster"),
-        pytest.param(20, 0, "earliest", 0, [loss_warning(10, 20)], id="beyond the end"),
-    ],
+    ("offset", "epoch"), [(10, 0), (12, -1), (12, 77)], ids=["a new leader", "a reset", "another cluster's epoch"]
 )
-async def test_an_epoch_neither_moves_nor_blocks_a_group(offset, epoch, reset, start, warnings):
+async def test_a_group_continues_if_its_epoch_shows_no_loss(offset, epoch):
     cluster = await EpochCluster().start_with_two_epochs()
     await cluster.commit(offset, epoch)
-    run = await cluster.consume({"auto.offset.reset": reset}, "t", until_end=True)
-    assert (run.exit_code, run.lines, loss_warnings(run)) == (0, cluster.log("t")[start:], warnings)
+    run = await cluster.consume({"auto.offset.reset": "none"}, "t", until_end=True)
+    assert (run.exit_code, run.lines, loss_errors(run)) == (0, cluster.log("t")[offset:], [])
     assert await cluster.committed() == (15, cluster.epoch_at(14))
+
+
+@pytest.mark.parametrize(("partition_count", "scope"), [(2, "wide"), (3, "wide:0,1")])
+async def test_one_reset_drops_the_epochs_of_all_partitions_that_have_offsets(partition_count, scope):
+    cluster = await EpochCluster().start()
+    await cluster.topics.create("wide", partition_count)
+    await cluster.topics.restart_broker()
+    await cluster.commit(3, epoch=0, partitions=[TopicPartition("wide", 0), TopicPartition("wide", 1)])
+    (message,) = loss_errors(await cluster.consume(CLASSIC, "wide"))
+    assert "The same applies to wide-1." in message
+    assert "-t wide:0 --to-offset 0\nkcli groups reset g -t wide:1 --to-offset 0\n" in message
+    assert message.endswith(f"kcli groups reset g -t {scope} --shift-by 0")
+
+
+@BY_ID_AND_BY_NAME
+@pytest.mark.parametrize("manner", [CLASSIC, MANNERS[-1]], ids=["classic", "consumer"])
+async def test_a_commit_is_repeated_until_the_coordinator_knows_the_topic(tmp_path, manner, versions):
+    cluster = await EpochCluster().start()
+    cluster.newest_versions = versions
+    with cluster.faults(tmp_path) as add_fault:
+        add_fault("OffsetCommit", error="UNKNOWN_TOPIC_OR_PARTITION", times=3)
+        assert (await cluster.consume(manner, "t", until_end=True)).exit_code == 0
+    assert await cluster.committed() == (10, 0)
+
+
+async def test_a_member_fails_if_the_coordinator_never_learns_of_the_topic(tmp_path):
+    cluster = await EpochCluster().start()
+    with cluster.faults(tmp_path) as add_fault:
+        add_fault("OffsetCommit", error="UNKNOWN_TOPIC_ID")
+        run = await cluster.consume(CLASSIC, "t", until_end=True)
+    assert run.exit_code == 1
+    assert run.notices[-1].startswith("Could not leave the group g: its coordinator does not know t yet")
 
 
 async def test_an_offset_that_auto_offset_reset_has_chosen_does_not_inherit_the_committed_epoch():
@@ -160,7 +207,7 @@ async def test_a_check_that_fails_once_still_shows_the_loss(tmp_path, effect):
     await cluster.commit(12, epoch=0)
     with cluster.faults(tmp_path) as add_fault:
         add_fault("OffsetForLeaderEpoch", times=1, **effect)
-        assert loss_warnings(await cluster.consume(CLASSIC, "t", until_end=True)) == [loss_warning(10, 12)]
+        assert loss_errors(await cluster.consume(CLASSIC, "t", until_end=True)) == [loss_error(10, 12)]
 
 
 @pytest.mark.parametrize("effect", FAILURES)
@@ -170,7 +217,7 @@ async def test_a_failed_check_is_repeated_only_once_if_the_leader_serves_records
     with cluster.faults(tmp_path) as add_fault:
         fault = add_fault("OffsetForLeaderEpoch", **effect)
         run = await cluster.consume(CLASSIC, "t", until_end=True)
-        assert (run.exit_code, run.lines, loss_warnings(run), fault.fired) == (0, cluster.log("t")[12:], [], 2)
+        assert (run.exit_code, run.lines, loss_errors(run), fault.fired) == (0, cluster.log("t")[12:], [], 2)
 
 
 async def test_a_leader_that_was_not_ready_is_asked_again(tmp_path):
@@ -179,7 +226,7 @@ async def test_a_leader_that_was_not_ready_is_asked_again(tmp_path):
     with cluster.faults(tmp_path) as add_fault:
         for request in ("OffsetForLeaderEpoch", "Fetch"):
             add_fault(request, error="NOT_LEADER_OR_FOLLOWER", times=2)
-        assert loss_warnings(await cluster.consume(CLASSIC, "t", until_end=True)) == [loss_warning(10, 12)]
+        assert loss_errors(await cluster.consume(CLASSIC, "t", until_end=True)) == [loss_error(10, 12)]
 
 
 @pytest.mark.parametrize(("has_new_leader", "request_count"), [(False, 0), (True, 1)])
@@ -249,15 +296,21 @@ async def test_a_member_that_meets_a_corrupt_batch_commits_the_epoch_of_the_reco
     assert await cluster.committed() == (10, 0)
 
 
-async def test_the_offset_of_a_deleted_topic_does_not_reach_its_successor():
-    """The member's output is blocked meanwhile. Its metadata has the new topic before it commits."""
+@BY_ID_AND_BY_NAME
+@pytest.mark.parametrize("metadata_age_ms", ["1000", "600000"])
+async def test_the_offset_of_a_deleted_topic_does_not_reach_its_successor(versions, metadata_age_ms):
+    """The member's output is blocked meanwhile. Its metadata has the new topic before it commits, or the old one."""
     cluster = await EpochCluster().start()
+    cluster.newest_versions = versions
     await cluster.topics.append(T0, 400)
     await cluster.consume(CLASSIC, "t", max_records=1)
     recreation = asyncio.ensure_future(after(2, cluster.topics.recreate("t")))
-    run = await cluster.consume(RARE_COMMITS, "u", "t", ending=signal_after(5))
+    configs = RARE_COMMITS | {"metadata.max.age.ms": metadata_age_ms}
+    run = await cluster.consume(configs, "u", "t", ending=signal_after(5))
     await recreation
     assert 0 < len(run.lines) < 400
+    assert not [notice for notice in run.notices if "Could not leave" in notice]
+    assert (await cluster.committed(TopicPartition("u", 0)))[0] == len({*run.lines} & {*cluster.log("u")})
     assert await cluster.committed() == (-1, -1)
 
 
