@@ -29,7 +29,7 @@ def printed(cluster, topic: str) -> list[dict]:
 
 def test_record_search_shows_how_many_records_it_searched_and_can_be_continued(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"order %d%s" % (n, b" Lost" * (n % 100 == 0)) for n in range(7_000)])
-    editor.go("records", name=topic, text="lost")
+    editor.search(topic, {"Text": "lost"})
     editor.shows("Searched 5,000 of 7,000 records, back to", "50 matches so far")
     editor.press("Continue")
     editor.shows("Searched all 7,000 records: 70 matches.")
@@ -45,9 +45,8 @@ def test_search_by_time_key_and_header_matches_the_displayed_command(editor, clu
     for minute in range(6):
         fields = {"key": b"ann", "headers": {"source": "web" if minute != 3 else "app"}}
         produce(cluster.bootstrap, topic, [b"%d" % minute], timestamp=NOON_UTC_MS + 60_000 * minute, **fields)
-    editor.go("records", name=topic, order="oldest")
-    editor.fill({"Since": "2026-01-31 14:01", "Until": "2026-01-31 14:05", "Key": "ann", "Header": "source=web"})
-    editor.press("Search")
+    times = {"Since": "2026-01-31 14:01", "Until": "2026-01-31 14:05"}
+    editor.search(topic, {"Show": "oldest first", **times, "Key": "ann", "Header": "source=web"})
     expect(values(editor)).to_have_text(["1", "2", "4"])
     line = editor.main.locator(".line code").text_content()
     assert kcli(*shlex.split(line)[1:]).stdout == b"1\n2\n4\n"
@@ -55,7 +54,7 @@ def test_search_by_time_key_and_header_matches_the_displayed_command(editor, clu
 
 def test_live_records_arrive_until_they_are_stopped(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"old"])
-    editor.go("records", name=topic, order="live")
+    editor.search(topic, {"Show": "live"})
     editor.shows("0 new records")
     produce(cluster.bootstrap, topic, [b"new"], partition=1)
     expect(values(editor)).to_have_text(["new"])
@@ -64,7 +63,7 @@ def test_live_records_arrive_until_they_are_stopped(editor, cluster, topic: str)
 
 
 def test_live_record_view_can_be_restarted_more_often_than_the_limit_of_open_searches(editor, topic: str) -> None:
-    editor.go("records", name=topic, order="live")
+    editor.search(topic, {"Show": "live"})
     for _ in range(MAX_SEARCHES + 2):
         editor.shows("live 0 new records")
         editor.press("Stop")
@@ -76,7 +75,7 @@ def test_the_monitor_ends_quietly_while_a_page_follows_records(browser, cluster,
         with running_monitor(tmp_path, *cluster.options) as url:
             reader = MonitorPage(tabs.enter_context(open_tab(browser, url)))
             reader.shows("Brokers up")
-            reader.go("records", name=topic, order="live")
+            reader.search(topic, {"Show": "live"})
             reader.shows("0 new records")
         reader.shows("Stopped.", "The monitor")
 
@@ -138,14 +137,14 @@ def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, 
 def test_search_matches_are_highlighted_in_values_and_headers(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"x" * 500 + b"<b>(4711"])
     produce(cluster.bootstrap, topic, [b"other"], headers={"trace": "a<B>(4711z"})
-    editor.go("records", name=topic, text="<b>(4711", order="oldest")
+    editor.search(topic, {"Text": "<b>(4711", "Show": "oldest first"})
     expect(editor.main.locator("mark")).to_have_text(["<b>(4711", "<B>(4711"])
     editor.shows("header trace: a<B>(4711z")
 
 
 def test_json_values_are_colored_and_a_search_match_may_span_tokens(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b'{"id": 7, "city": "Oslo: 1", "paid": true}'])
-    editor.go("records", name=topic, text='7, "ci')
+    editor.search(topic, {"Text": '7, "ci'})
     expect(editor.main.locator("mark")).to_have_text(['7, "ci'])
     expect(editor.main.locator(".json-name")).to_have_text(['"id"', 'ty"', '"paid"'])
     expect(editor.main.locator(".json-string")).to_have_text(['"Oslo: 1"'])
@@ -161,7 +160,8 @@ def test_dead_letter_records_are_listed_replayed_and_repaired(editor, cluster, t
     produce(
         cluster.bootstrap, dead_letter_topic, [prefix(schema_id) + bytes([2 * n]) for n in (1, 2, 3)], headers=headers
     )
-    editor.go("records", name=dead_letter_topic, partition=0, offset=1)
+    editor.search(dead_letter_topic, {"Partition": "0", "From offset": "1"})
+    editor.shows("2 records; there are no more")
     editor.main.locator(".records summary").first.click()
     editor.change(f"Replay to {topic}", {"Even if already replayed": True}, preview="--letter 0/1")
     editor.main.locator(".records summary").first.click()
@@ -190,12 +190,13 @@ def test_sql_results_are_sortable_and_html_in_them_is_shown_as_text(editor, clus
 def test_sql_view_cannot_access_files_and_shows_at_most_1000_rows(editor, tmp_path) -> None:
     (tmp_path / "notes.txt").write_text("private")
     for query in (f"SELECT * FROM read_text('{tmp_path}/notes.txt')", f"COPY (SELECT 1) TO '{tmp_path}/new.csv'"):
-        editor.go("sql", query=query)
+        editor.go("sql")
+        editor.fill({"Query": query})
         editor.press("Run")
         expect(editor.main.get_by_role("alert")).to_be_visible()
         expect(editor.main).not_to_contain_text("private")
     assert not (tmp_path / "new.csv").exists()
-    editor.go("sql", query="SELECT * FROM range(100000000)")
+    editor.go("sql", query="SELECT * FROM range(100000000)")  # a link that somebody has sent
     editor.shows("Press Run to start this query.")
     editor.press("Run")
     editor.shows("1,000 rows.", "Only the first 1,000 rows are shown.")

@@ -82,7 +82,8 @@ def test_a_token_is_created_renewed_and_expired_and_its_secret_is_not_listed(edi
 
 
 def test_changed_broker_config_is_listed_among_configs_that_differ(editor) -> None:
-    editor.go("broker", name=1, **{"settings.find": "log.cleaner.backoff.ms"})
+    editor.go("broker", name=1)
+    editor.fill({"Filter configs": "log.cleaner.backoff.ms"})
     expect(editor.section("Log directories")).to_contain_text("node-1")
     editor.change("Change log.cleaner.backoff.ms", {"New value": "20s", "this broker": True}, preview="-> 20s")
     editor.go("brokers")
@@ -92,7 +93,8 @@ def test_changed_broker_config_is_listed_among_configs_that_differ(editor) -> No
 
 
 def test_broker_log_level_can_be_changed_from_the_page(editor) -> None:
-    editor.go("broker", name=0, **{"loggers.find": "kafka.request.logger"})
+    editor.go("broker", name=0)
+    editor.fill({"Filter log levels": "kafka.request.logger"})
     editor.change("Change the level of kafka.request.logger", {"ERROR": True})
     expect(editor.row("Log levels", "kafka.request.logger")).to_contain_text("ERROR")
 

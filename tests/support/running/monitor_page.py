@@ -72,15 +72,31 @@ class MonitorPage:
         self._scope().get_by_role("button", name=name, exact=True).first.click()
 
     def fill(self, values: dict[str, str | bool]) -> None:
-        """Fill in form controls by label; True selects an option or checks a box."""
+        """Fill in form controls by label, with clicks and keys; True selects an option or checks a box."""
         for label, value in values.items():
             control = self._scope().get_by_label(label, exact=True)
             if value is True:
                 control.check()
             elif control.evaluate("control => control.tagName") == "SELECT":
-                control.select_option(label=value)
+                steps = control.locator("option").all_inner_texts().index(value)
+                steps -= control.evaluate("control => control.selectedIndex")
+                for _ in range(abs(steps)):
+                    control.press("ArrowDown" if steps > 0 else "ArrowUp")
             else:
-                control.fill(value)
+                control.click()
+                self.type(value)
+                expect(control).to_have_value(value)
+
+    def type(self, text: str) -> None:
+        """Replace the text of the field that has the focus."""
+        self.page.keyboard.press("ControlOrMeta+a")
+        self.page.keyboard.press("Backspace")
+        self.page.keyboard.type(text)
+
+    def search(self, topic: str, values: dict[str, str | bool]) -> None:
+        self.go("records", name=topic)
+        self.fill(values)
+        self.press("Search")
 
     def preview(self, button: str, values: dict[str, str | bool] | None = None) -> Locator:
         """Press `button`, fill in its form, and wait for the confirmation prompt. Returns the dialog."""

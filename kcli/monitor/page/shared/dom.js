@@ -19,7 +19,8 @@ export function el(tag, attributes = {}, ...children) {
   const element = document.createElement(tag);
   for (const [name, value] of Object.entries(attributes)) {
     if (!isPresent(value)) continue;
-    if (name.startsWith("on") || name === "value") element[name] = value;
+    if (name.startsWith("on")) element[name] = (event) => void value(event); // a result of false would cancel the event
+    else if (name === "value") element.value = value;
     else element.setAttribute(name, value === true ? "" : visibleText(value));
   }
   for (const child of nodes(children)) element.append(child);
