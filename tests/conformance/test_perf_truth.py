@@ -12,7 +12,8 @@ from confluent_kafka import Producer
 from kcli.perf import hdr_histogram
 from kcli.perf.limits import MISSED
 from kcli.testing import Cluster
-from tests.support.running.consoles import SECONDS
+from tests.support.project.schemas import validate
+from tests.support.running.consoles import SCHEMAS, SECONDS
 from tests.support.thorough import seeds
 
 CLIENTS = ["kcli", pytest.param("kafka-python", marks=pytest.mark.long)]
@@ -47,6 +48,10 @@ def measure(kcli, line):
 
 def stored_counts(kcli):
     return [int(line.split(b":")[2]) for line in kcli("get-offsets --topic [abc]").stdout.splitlines()]
+
+
+def log_bytes(kcli, topic):
+    return int(re.search(rb'"size":(\d+)', kcli(f"log-dirs --describe --topic-list {topic}").stdout)[1])
 
 
 def latencies_us(histogram):
@@ -119,8 +124,16 @@ def test_a_topic_with_a_codec_cannot_compress_the_letters_beyond_their_entropy(k
     """A random letter has 4.7 bits."""
     kcli("topics create z --partitions 1 --config compression.type=zstd")
     kcli(f"perf {line} --num-records 11000 -X linger.ms=200")
-    log_dirs = kcli("log-dirs --describe --topic-list z").stdout
-    assert int(re.search(rb'"size":(\d+)', log_dirs)[1]) > 0.55 * 11_000_000
+    assert log_bytes(kcli, "z") > 0.55 * 11_000_000
+
+
+def test_a_sweep_reports_the_bytes_that_its_payloads_take_in_the_log(kcli, tmp_path):
+    (tmp_path / "values").write_text("".join(f"order {number}\n" for number in range(100, 200)))
+    options = "--lingers 0,20ms --compressions none,gzip --acks all --batch-sizes 500 --throughput 5000"
+    result = measure(kcli, f"perf sweep a {options} --payload-file {tmp_path / 'values'} --num-records 100")
+    validate(result, json.loads((SCHEMAS / "perf.schema.json").read_text()))
+    assert [(run["linger_ms"], run["bytes"]) for run in result["runs"]] == [(0, 900), (20, 900)] * 2
+    assert sum(100 * run["stored_bytes_per_record"] for run in result["runs"]) == pytest.approx(log_bytes(kcli, "a"))
 
 
 @pytest.mark.long

@@ -4,10 +4,12 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kcli.commands.perf.plan import UNCERTAIN, ComparedMeasure
+from kcli.commands.perf.ranking import CLOSE_SHARE, Combination, Ranking
+from kcli.perf.latency_kinds import main_latency
 from kcli.perf.render import decimal
 from kcli.perf.render_summary import duration
 from kcli.text.quantities import config_with_unit
-from kcli.text.tables import is_on_terminal, on_terminal, table_text
+from kcli.text.tables import is_on_terminal, on_terminal, table_text, wrapped_text
 from kcli.text.wrapping import wrap_sentence
 
 WIDTH, HEIGHT = 60, 12
@@ -69,33 +71,45 @@ def _comparison_tables(
     return text
 
 
-def sweep(rows: Sequence[Mapping[str, Any]]) -> str:
+def sweep(rows: Sequence[Mapping[str, Any]], *, has_lingers: bool = False) -> str:
     """The table of `kcli perf sweep`, in the order of the runs."""
     body = [
         (
             row["compression"],
             row["acks"],
             config_with_unit("batch.size", str(row["batch_size"])) if is_on_terminal() else f"{row['batch_size']:,}",
+            *([str(row["linger_ms"])] if has_lingers else []),
             number(row["records_per_s"]),
             number(row["mb_per_s"]),
-            *(number(row["latency_ms"][name]) for name in ("avg", "p50", "p99", "max")),
+            *(number(row[main_latency("perf sweep", row).field][name]) for name in ("avg", "p50", "p99", "max")),
+            number(row["stored_bytes_per_record"]),
             f"{row['failed']:,}" if row["failed"] else "",
         )
         for row in rows
     ]
     headings = (
-        "compression",
-        "acks",
-        "batch.size",
-        "records/s",
-        "MiB/s",
-        "avg ms",
-        "p50 ms",
-        "p99 ms",
-        "max ms",
-        "failed",
+        *("compression", "acks", "batch.size", *(["linger.ms"] if has_lingers else [])),
+        *("records/s", "MiB/s", "avg ms", "p50 ms", "p99 ms", "max ms", "stored B/record", "failed"),
     )
-    return table(body, headings)
+    optional = [headings.index(heading) for heading in ("MiB/s", "avg ms", "max ms")]
+    return table_text(headings, body, right=range(1, len(headings)), spacious=True, optional=optional)
+
+
+def sweep_verdict(
+    combinations: Sequence[Combination], winners: Ranking | None, notes: Sequence[str], *, is_paced: bool
+) -> str:
+    """The text after the table of `kcli perf sweep`. It ends with the best row, as client properties."""
+    lines = ["", *notes]
+    if winners is None:
+        goal = "reached --throughput" if is_paced else "finished"
+        return wrapped_text([*lines, f"No run has {goal} without failures and within its limits, so none is the best."])
+    best = combinations[winners.best]
+    if winners.close_runner_up is not None:
+        lines.append(f"The runner-up is within {CLOSE_SHARE:.0%} of the best: {combinations[winners.close_runner_up]}.")
+    if best.acks in ("0", "1"):
+        lines.append(f"With acks={best.acks}, a broker failure can lose records. To rule that out, specify --acks all.")
+    lines.append("The lowest p99 at this throughput:" if is_paced else "The highest throughput:")
+    return wrapped_text([*lines, *(f"{name}={value}" for name, value in best.configs.items())])
 
 
 def plot(columns: Sequence[float], title: str, unit: str, elapsed_ms: float) -> str:

@@ -17,7 +17,6 @@ from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.command_line import options, suggestions
 from kcli.errors import BrokerError, Failure
 from kcli.perf.disk_check import describe_disks, topic_storage
-from kcli.perf.disk_use import is_any_compressed
 from kcli.polling import Polling
 from kcli.text.units import format_size
 from kcli_protocol.errors import ErrorCode
@@ -132,13 +131,6 @@ class SearchTopic:
             isinstance(start, BrokerError) or isinstance(end, BrokerError) or start.offset < end.offset
             for start, end in ((starts[tp], ends[tp]) for tp in partitions)
         )
-
-    def is_compressed(self) -> bool | None:
-        """Whether the topic has a codec of its own; None if the brokers do not say."""
-        try:
-            return is_any_compressed(topic_storage(self._admin, [self.name]))
-        except Failure:
-            return None
 
     def refresh_brokers(self) -> None:
         """Look up which brokers the cluster has now. Raises Failure."""

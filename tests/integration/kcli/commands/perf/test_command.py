@@ -176,6 +176,8 @@ def test_a_terminal_shows_the_progress(kcli: Kcli, line: str) -> None:
         ("sweep --topic t --acks 2", "--acks: '2' is not valid. It takes 0, 1, all, -1."),
         ("sweep --topic t --batch-sizes ,", "--batch-sizes: ',' is not valid. It takes a comma-separated list."),
         ("sweep --topic t --batch-sizes 1x", "--batch-sizes: '1x' is not a number of bytes."),
+        ("sweep --topic t --lingers 5,-1", "--lingers: '-1' is not a number of milliseconds."),
+        ("sweep --topic t --throughput 0", "--throughput 0 would never send a record. Use -1 for no limit."),
         ("sweep --topic t --num-records 0", "--num-records should be greater than zero."),
         ("sweep --topic t --record-size 2000000000", "--record-size is above 1073741824."),
         ("mixed --topic t --throughput inf", "Cannot parse argument 'inf' of option throughput"),
