@@ -298,7 +298,7 @@ def test_verifiable_consumer_reports_its_shutdown_events_on_sigterm(node: Node, 
 
 
 def on_terminal(*words: str, reply: bytes = b"", is_typed: bool = True) -> bytes:
-    """Run a line as an interactive shell does, or else as a script on a terminal does. Return what is shown."""
+    """Run a line as an interactive shell does, or else as a program that captures it does. Return what is shown."""
     line = [*(IN_TERMINAL_SESSION if is_typed else ()), sys.executable, "-m", "kcli", *words]
     with closing(Terminal()) as terminal, open(terminal.theirs, "wb") as screen:
         with subprocess.Popen(line, stdin=screen, stdout=screen, stderr=screen) as process:
@@ -316,8 +316,7 @@ def test_only_a_person_is_prompted_before_it_moves_the_group_of_a_file(node: Nod
     assert b"Nothing was changed." in on_terminal(*consume, "--max", "2", "--json", reply=b"n")
     assert b"[y/N]" not in on_terminal(*consume, "-n", "2")
     assert b"[y/N]" in on_terminal(*consume, "--max", "2", reply=b"y")
-    assert b"[y/N]" not in on_terminal(*consume, "--max", "2", "--json", is_typed=False)
-    assert b"Nothing was changed." in on_terminal(*consume, "--max", "2", reply=b"n", is_typed=False)
+    assert b"[y/N]" not in on_terminal(*consume, "--max", "2", is_typed=False)
     assert kcli(*consume, "--max", "1").stdout == b"4\n"
 
 

@@ -1,13 +1,14 @@
 """A command that permanently deletes records reports their count and consumers, and prompts an interactive user."""
 
 import os
+from contextlib import closing
 
 import pytest
 
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script, run
-from tests.support.running.terminal import TerminalText
+from tests.support.running.terminal import Terminal, TerminalText
 
 WORLD = """broker 1
 now 1700000000000
@@ -65,6 +66,16 @@ def test_command_behind_a_launcher_prompts(line, world, tmp_path, monkeypatch):
     monkeypatch.setattr("os.getpgrp", os.getppid)
     _, err, code = run(line.split(), world, tmp_path, columns=200)
     assert ("[y/N]" in err, code) == (True, 1)
+
+
+@pytest.mark.parametrize(("other_user", "code"), [(1, 1), (0, 0)], ids=["su -c", "a program's own terminal"])
+def test_only_another_users_terminal_prompts_from_a_new_session(other_user, code, world, tmp_path, monkeypatch):
+    with closing(Terminal()) as terminal, open(terminal.theirs) as keyboard:
+        terminal.type(b"n\n")
+        monkeypatch.setattr("sys.stdin", keyboard)
+        monkeypatch.setattr("os.geteuid", lambda: os.fstat(terminal.theirs).st_uid + other_user)
+        assert run(["topics", "delete", "rides"], world, tmp_path, columns=200)[2] == code
+    assert ("rides" in world.topics) == bool(code)
 
 
 @pytest.mark.parametrize("line", LOSSES)
