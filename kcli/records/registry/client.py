@@ -113,6 +113,15 @@ class RegistryClient:
         path = f"/schemas/ids/{schema_id}/versions"
         return self._read(_subject_versions, "GET", path, subject=subject)
 
+    def subjects_using(self, schema_id: int | str, context: str) -> set[str]:
+        places = [(context, schema_id)] if isinstance(schema_id, int) else self.ids_of_guid(schema_id)
+        names = set[str]()
+        for context_of_id, number in places:
+            path = f"/schemas/ids/{number}/versions"
+            scope = "" if context_of_id == DEFAULT_CONTEXT else qualified(context_of_id, "")
+            names.update(name for name, _ in self._read(_subject_versions, "GET", path, subject=scope, deleted=True))
+        return names
+
     def referring_ids(self, subject: str, version: int) -> list[int]:
         """Return the ids of the schemas that reference the given version of `subject`."""
         return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions/{version}/referencedby")

@@ -96,6 +96,9 @@ class SchemaDirectory:
             if schema_id in (entry.id, entry.guid) and context_of(subject) == context
         )
 
+    def subjects_using(self, schema_id: SchemaId, context: str) -> set[str]:
+        return {subject for subject, _ in self.versions_of(schema_id, context)}
+
     @property
     def count(self) -> int:
         """The number of different schemas."""
@@ -158,6 +161,11 @@ class DirectoryWithRegistry(SchemaDirectory):
         with suppress(RegistryError):
             return super().schema_by_guid(guid, subject)
         return self._registry.schema_by_guid(guid, subject)
+
+    def subjects_using(self, schema_id: SchemaId, context: str) -> set[str]:
+        if (context, schema_id) in self.schemas:
+            return super().subjects_using(schema_id, context)
+        return self._registry.subjects_using(schema_id, context)
 
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
         """Look up a numbered version in the directory first, and the latest version in the registry first."""

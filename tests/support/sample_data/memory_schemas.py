@@ -26,6 +26,12 @@ class MemorySchemas:
     def schema_by_guid(self, guid, subject=""):
         return self._last(lambda entry: entry.guid == guid).schema
 
+    def subjects_using(self, schema_id, context):
+        self.requests += 1
+        if self.failure:
+            raise self.failure
+        return {entry.subject for entry in self.versions if schema_id in (entry.id, entry.guid)}
+
     def version(self, subject, version=LATEST, *, deleted=False):
         return self._last(lambda entry: entry.subject == subject and str(version) in (LATEST, str(entry.version)))
 
