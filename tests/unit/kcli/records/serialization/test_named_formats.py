@@ -11,7 +11,7 @@ from kcli.records.registry.directory import SchemaDirectory
 from kcli.records.serialization import framing
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli.records.serialization.formats import Format
-from kcli.records.serialization.named_formats import MAX_VAIN_LOOKUPS, UNCHECKED_ID
+from kcli.records.serialization.named_formats import MAX_VAIN_LOOKUPS
 from kcli.records.serialization.prefixed_values import AMBIGUOUS_PREFIX
 from tests.support.sample_data.memory_schemas import MemorySchemas
 
@@ -118,8 +118,9 @@ def test_an_older_avro_record_keeps_its_values_under_the_names_of_the_subject(ol
 @pytest.mark.parametrize(
     ("old", "new", "datum", "shown"),
     [
-        (record(a="string"), record(c=renamed("b", "string")), {"a": "x"}, {"c": "x"}),
-        (record(a=["null", array(OPENED)]), record(b=renamed("z", ["null", array(OPENED)])), {"a": []}, {"b": []}),
+        (record(a="string"), record(c=renamed("b", "string")), {"a": "x"}, {"a": "x"}),
+        (record(a="string"), record(c={"type": "string", "aliases": ["a", "b"]}), {"a": "x"}, {"c": "x"}),
+        (record(a=["null", array(OPENED)]), record(b=renamed("z", ["null", array(OPENED)])), {"a": []}, {"a": []}),
         (record(a=array("long")), record(b=renamed("z", array("string"))), {"a": [1]}, {"a": [1]}),
         (
             record(a=time_type("millis")),
@@ -136,9 +137,18 @@ def test_an_older_avro_record_keeps_its_values_under_the_names_of_the_subject(ol
         ),
         (record(a="long", b="long"), record(c=renamed("b", "long"), d="long"), {"a": 1, "b": 2}, {"a": 1, "c": 2}),
     ],
-    ids=["renamed twice", "nested type", "other type", "other unit", "other length", "moved", "alias first"],
+    ids=[
+        "last alias",
+        "both aliases",
+        "nested type",
+        "other type",
+        "other unit",
+        "other length",
+        "moved",
+        "alias first",
+    ],
 )
-def test_an_avro_field_with_another_alias_is_renamed_only_in_its_place(old, new, datum, shown):
+def test_only_an_alias_renames_an_avro_field(old, new, datum, shown):
     assert by_subject(subject_with(old, new)).value(framing.prefix(1) + avro(old, datum)).value == shown
 
 
@@ -182,11 +192,47 @@ def test_a_renamed_avro_record_with_the_same_field_names_is_a_version():
 
 
 def test_a_subject_reads_the_ids_of_another_registry():
-    """Here they mean another type, a version that does not fit the bytes, or nothing."""
-    schemas = subject_with(record("Point", x="long", y="long"), record(id="long"), record(id="long", n="long"))
+    """Here they mean a version that does not fit the bytes, or nothing."""
+    schemas = subject_with(record(id="long"), record(id="long", n="long"))
     decoder = by_subject(schemas)
-    values = [decoder.value(framing.prefix(schema_id) + b"\x0e\4").value for schema_id in (1, 2, 99) * 2]
-    assert (values, decoder.problems(), schemas.requests) == ([{"id": 7, "n": 2}] * 6, [], 4)
+    values = [decoder.value(framing.prefix(schema_id) + b"\x0e\4").value for schema_id in (1, 99) * 2]
+    assert (values, decoder.problems(), schemas.requests) == ([{"id": 7, "n": 2}] * 4, [], 4)
+
+
+def hide_subjects(schema_id, context):
+    raise RegistryError(403, 403, "Forbidden")
+
+
+@pytest.mark.parametrize("lists_subjects", [True, False])
+@pytest.mark.parametrize("name", ["s", "2"])
+@pytest.mark.parametrize(
+    ("schema_type", "other", "named", "body"),
+    [
+        (AVRO, record("Refund", refunded="int"), record("Payment", paid="int"), b"\2"),
+        (PROTOBUF, "package a; message E { int32 x = 1; }", "package b; message E { int32 y = 1; }", b"\0\x08\1"),
+    ],
+    ids=["avro", "protobuf"],
+)
+def test_a_record_of_another_subject_stays_undecoded(schema_type, other, named, body, name, lists_subjects):
+    schemas = subject_with(other, named, schema_type=schema_type)
+    schemas.versions[0] = schemas.versions[0]._replace(subject="other")
+    if not lists_subjects:
+        schemas.subjects_using = hide_subjects
+    decoder = by_subject(schemas, name)
+    assert (decoder.value(framing.prefix(2) + body) is None, decoder.has_doubts) == (False, False)
+    assert (decoder.value(framing.prefix(1) + body), decoder.has_doubts) == (None, True)
+    assert decoder.problems()[0].startswith(f"1 value was not decoded: its schema 1 is not a version of {name}.")
+
+
+def test_the_versions_of_a_type_are_read_if_the_registry_does_not_list_their_subjects():
+    schemas = subject_with(*STATES)
+    schemas.subjects_using = hide_subjects
+    assert by_subject(schemas).value(framing.prefix(1) + b"\2").value == {"state": "PAID"}
+
+
+def test_an_avro_version_with_another_name_and_other_fields_keeps_its_own():
+    decoder = by_subject(subject_with(record("Refund", refunded="int"), record("Payment", paid="int")))
+    assert decoder.value(framing.prefix(1) + b"\2").value == {"refunded": 1}
 
 
 DAY_KEY = record("db.days.Key", day={"type": "int", "logicalType": "date"})
@@ -197,7 +243,7 @@ DAY = {"day": "1970-01-02"}
 @pytest.mark.parametrize(
     ("of_id", "named", "shown"),
     [
-        (DAY_KEY, ORDER_KEY, {"order": 1}),
+        (DAY_KEY, ORDER_KEY, DAY),
         (DAY_KEY, record("db.orders.Key", order="int", line="int"), DAY),
         (DAY_KEY, ORDER_KEY | {"name": "db.days.Key"}, DAY),
         (DAY_KEY, ORDER_KEY | {"aliases": ["db.days.Key"]}, DAY),
@@ -207,7 +253,7 @@ DAY = {"day": "1970-01-02"}
     ],
     ids=["namesake", "no fit", "namespace", "alias", "writer's alias", "field alias", "union"],
 )
-def test_the_named_schema_reads_an_avro_record_that_shares_only_its_short_name(of_id, named, shown):
+def test_an_avro_version_that_shares_only_its_short_name_keeps_its_values(of_id, named, shown):
     decoder = by_subject(subject_with(of_id, named))
     values = [decoder.value(framing.prefix(1) + b"\2").value for _ in range(2)]
     assert (values, decoder.problems()) == ([shown] * 2, [])
@@ -234,12 +280,13 @@ def test_the_named_subject_determines_the_registry_context_of_an_id(tmp_path):
 
 
 @pytest.mark.parametrize("failure", [RegistryUnreachable("It is down"), RegistryError(403, 403, "Forbidden")])
-def test_an_id_that_cannot_be_looked_up_is_read_with_a_warning(failure):
+def test_an_id_that_cannot_be_looked_up_leaves_its_record_undecoded(failure):
     schemas = subject_with(*STATES)
     decoder = by_subject(schemas)
     schemas.failure = failure
-    assert [decoder.value(framing.prefix(schema_id) + b"\0").value for schema_id in (1, 2)] == [{"state": "NEW"}] * 2
-    assert decoder.problems() == [f"1 value has {UNCHECKED_ID}."]
+    assert (decoder.value(framing.prefix(2) + b"\0").value, decoder.has_doubts) == ({"state": "NEW"}, False)
+    assert (decoder.value(framing.prefix(1) + b"\0"), decoder.has_doubts) == (None, True)
+    assert decoder.problems()[-1].startswith("1 value was not decoded: ")
 
 
 @pytest.mark.parametrize("failure", [None, RegistryError(403, 403, "Forbidden")])
@@ -374,13 +421,15 @@ def test_bytes_that_are_exact_with_and_without_an_id_are_fields_unless_the_recor
     assert decoder.value(data).value == after_id
 
 
-def test_message_indexes_that_depend_on_the_serializer_get_a_warning(tmp_path):
+def test_message_indexes_that_depend_on_the_serializer_need_a_type(tmp_path):
     """Python's serializer counts the entry type of the map, and Java's does not."""
     path = tmp_path / "order.proto"
     path.write_text('syntax = "proto3"; message Order { map<int32, int32> m = 1; message Line {} message Refund {} }')
     decoder = RecordDecoder(lambda: None, value_format=Format("protobuf", str(path)))
     names = [decoder.value(framing.prefix(1, indexes)).schema["message"] for indexes in ([0], [0, 0], [0, 2])]
     assert (names, decoder.problems()) == (["Order", "Order.Line", "Order.Refund"], [])
-    decoder.value(framing.prefix(1, [0, 1]))
+    assert (decoder.value(framing.prefix(1, [0, 1])), decoder.has_doubts) == (None, True)
     (problem,) = decoder.problems()
-    assert problem.endswith("--value-type chooses one.")
+    assert problem.endswith("Add --value-type.")
+    with_type = RecordDecoder(lambda: None, value_format=Format("protobuf", str(path), "Order.Line"))
+    assert (with_type.value(framing.prefix(1, [0, 1])).value, with_type.has_doubts) == ({}, False)

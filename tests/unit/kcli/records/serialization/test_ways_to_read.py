@@ -74,7 +74,7 @@ def test_a_named_version_reads_all_versions_under_its_own_field_names(schema_typ
                 names = topic.message_of(written).names | topic.versions[version].messages[written.message].names
                 check(topic, written, decoder, names, seed)
             assert decoder.problems() == [], seed
-            assert topic.schemas.requests <= 4, "each version has one ID and one GUID"
+            assert topic.schemas.requests <= 8, "the schema and the subjects of each version's ID and GUID"
 
 
 @pytest.mark.parametrize("schema_type", SEEDS)
