@@ -55,25 +55,48 @@ def test_producer_sends_no_stale_schema_id_to_a_recreated_topic(cluster):
     assert consume(cluster.bootstrap, "t") == []
 
 
-def test_producer_warns_once_if_a_schema_id_in_json_input_now_means_another_schema(cluster):
+def test_producer_rejects_a_schema_id_in_json_input_that_now_means_another_schema(cluster):
     start_over(cluster, "price")
     produce(cluster.bootstrap, "t", [HUNDRED, HUNDRED])
     lines = kcli("consume", "t", "--last", "2", "--json", "-b", cluster.bootstrap).stdout
 
-    def warnings(lines, *options):
+    def outcome(lines, *options):
         result = kcli("produce", "t", "--input", "json", *options, "-b", cluster.bootstrap, stdin=lines)
-        assert result.returncode == 0
-        return [line for line in result.stderr.decode().splitlines() if line.startswith("Warning")]
+        errors = result.stderr.decode()
+        assert "groups reset" not in errors, "a file does not come from a group"
+        return [line for line in errors.splitlines() if line.startswith(("Warning", "Line 1:"))], result.returncode
 
-    assert warnings(lines) == []
+    assert outcome(lines) == ([], 0)
     start_over(cluster, "age")
-    keeps_id = "Warning: the value of line 1 keeps its schema ID 1, "
-    assert warnings(lines) == [
-        keeps_id + 'so consumers of this cluster read it as {"age":100}, not as its value_decoded.'
-    ]
-    assert warnings(lines.replace(b"price", b"age"), "--schema", "t-value") == []
-    assert warnings(lines, "--command-property", "schema.registry.url=") == [
-        keeps_id + "and no schema registry is configured to check what that ID means in this cluster."
-    ]
+    rejection = "Line 1: with the schema ID 1 of the value, consumers of this cluster "
+    assert outcome(lines) == ([rejection + 'read it as {"age":100}, not as its value_decoded.'], 1)
+    command = [sys.executable, "-m", "kcli", "produce", "t", "--input", "json", "-b", cluster.bootstrap]
+    piped = subprocess.run(command, input=lines, capture_output=True, timeout=SECONDS, check=False)
+    assert (piped.returncode, b"Move the group back with kcli groups reset" in piped.stderr) == (1, True)
+    assert outcome(lines.replace(b"price", b"age"), "--schema", "t-value") == ([], 0)
+    unchecked = "Warning: the value of line 1 keeps its bytes and its schema ID 1 unchecked, because "
+    assert outcome(lines, "-X", "schema.registry.url=") == ([unchecked + "no schema registry is configured."], 0)
+    wrong_server = f"schema.registry.url={cluster.schema_registry_url}/no-registry"
+    assert outcome(lines, "-X", wrong_server) == ([unchecked + "the schema registry cannot be used."], 0)
     cluster.reset()
-    assert warnings(lines) == [keeps_id + "and cannot be decoded with this cluster's registry."]
+    assert outcome(lines) == ([rejection + "cannot decode it."], 1)
+
+
+def test_a_named_subject_reads_its_deleted_versions_and_fails_on_the_id_of_another_subject(cluster):
+    start_over(cluster, "price")
+    registry = RegistryClient({"schema.registry.url": cluster.schema_registry_url})
+    price = {"name": "price", "type": "int"}
+    for subject, name, fields in (
+        ("shared", "R", [price]),
+        ("t-value", "R", [price, {"name": "tax", "type": "int", "default": 0}]),
+        ("refunds", "Refund", [{"name": "cents", "type": "int"}, {"name": "fee", "type": "int"}]),
+    ):
+        schema_id = registry.register(
+            subject, Schema(AVRO, json.dumps({"type": "record", "name": name, "fields": fields}))
+        )
+    registry.request("DELETE", "/subjects/t-value/versions/1")
+    refund = b"\0" + schema_id.to_bytes(4) + b"\2\2"
+    produce(cluster.bootstrap, "t", [HUNDRED, refund])
+    result = kcli("consume", "t", "--last", "2", "--schema", "t-value", "-b", cluster.bootstrap)
+    assert (result.stdout, result.returncode) == (b'{"price":100}\n' + refund + b"\n", 1)
+    assert f"its schema {schema_id} is not a version of t-value" in result.stderr.decode()

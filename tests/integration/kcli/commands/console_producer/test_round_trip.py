@@ -46,15 +46,12 @@ def test_records_are_copied_exactly(kcli, codec, partitions):
         assert stored(kcli.cluster, copy, partition) == (records, {codec})
 
 
-def test_an_edited_value_decoded_is_ignored_with_one_note_until_its_format_is_given(kcli):
+def test_an_edited_value_decoded_is_rejected_until_its_format_is_given(kcli):
     assert kcli("produce t", b'{"state": "old"}\n' * 2)[2] == 0
     dump = kcli("consume t -e --json --value-format json")[0]
     edited = dump.replace(b'"old"}', b'"new"}')
-    note = (
-        "value_decoded is ignored: the records get the bytes of value. "
-        "If you edited it, add the consumer's --value-format or --value-schema.\n"
-    )
     assert kcli("produce t --input json", dump) == (b"", "", 0)
-    assert kcli("produce t --input json", edited) == (b"", note, 0)
+    _, errors, code = kcli("produce t --input json", edited)
+    assert ("Line 1: the bytes of value would be sent, but value_decoded may differ" in errors, code) == (True, 1)
     assert kcli("produce t --input json --value-format json", edited) == (b"", "", 0)
-    assert kcli.cluster.values() == [b'{"state": "old"}'] * 6 + [b'{"state":"new"}'] * 2
+    assert kcli.cluster.values() == [b'{"state": "old"}'] * 4 + [b'{"state":"new"}'] * 2

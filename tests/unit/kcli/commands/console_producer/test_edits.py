@@ -1,6 +1,6 @@
 """A record that is consumed as JSON, edited in one field and produced again changes only in that field.
 
-Its application still finds its schema. Where that is impossible, a warning says what was lost.
+Its application still finds its schema. Where that is impossible, the line is invalid.
 """
 
 import json
@@ -10,6 +10,7 @@ import shlex
 import msgpack
 import pytest
 
+from kcli.errors import Failure
 from kcli.records.registry import AVRO, JSON, PROTOBUF
 from kcli.records.serialization.formats import Format
 from kcli_protocol.records.batch import Record
@@ -18,12 +19,17 @@ from tests.support.sample_data.versioned_topics import FRAMINGS, ID_HEADER, NOTE
 from tests.support.thorough import seeds
 
 NEW_NOTE = "new"
+SEVEN = "00000000-0000-0000-0000-000000000007"
 SEEDS = {AVRO: seeds(2, thorough=60), PROTOBUF: seeds(1, thorough=10), JSON: seeds(1, thorough=20)}
 
 
 def edited(line, edit):
     fields = json.loads(line)
     return json.dumps(fields | {"value_decoded": edit(fields["value_decoded"])}).encode()
+
+
+def without(line, *names):
+    return json.dumps({name: content for name, content in json.loads(line).items() if name not in names}).encode()
 
 
 def with_new_note(value):
@@ -69,14 +75,21 @@ def test_an_edit_of_a_record_with_a_schema_changes_one_field(schema_type, framin
         for way in ways:
             value_format, options = options_of(way, topic, version, message, tmp_path)
             lines = consumed_lines([written.record for written in originals], topic.schemas, value_format=value_format)
-            records, warnings = produced_records([edited(line, with_new_note) for line in lines], options, registry_url)
+            edits = [edited(line, with_new_note) for line in lines]
             loses_id = framing is not None and way in ("file", "json")
+            if loses_id:
+                with pytest.raises(Failure, match=f"Line {len(lines) + 1}: the value would lose its schema ID"):
+                    produced_records([*lines, edits[seed % len(edits)]], options)
+                restored = [(record.value, record.headers) for record in produced_records(lines, options)[0]]
+                assert restored == [(written.record.value, tuple(written.record.headers)) for written in originals]
+                edits = [without(line, "value", "value_base64", "headers") for line in edits]
+            records, warnings = produced_records(edits, options, registry_url)
             for written, record in zip(originals, records, strict=True):
                 fields, has_id = read_by_application(topic, written, record)
                 assert fields == written.fields | {NOTE: NEW_NOTE}, (seed, way, written)
                 assert list(map(type, fields.values())) == list(map(type, written.fields.values())), (seed, way)
                 assert has_id == (framing is not None and not loses_id), (seed, way, written)
-            assert ["loses its schema ID" in warning for warning in warnings] == [True] * loses_id, (seed, way)
+            assert warnings == [], (seed, way)
 
 
 def random_item(rng, depth):
@@ -107,9 +120,6 @@ def test_an_edit_of_message_pack_changes_one_field():
     assert warnings == []
 
 
-TEXTS_DIFFER = "The records get the text of value. If you edited value_decoded instead, that is ignored."
-
-
 @pytest.mark.parametrize(
     ("name", "data", "new_value", "new_data"),
     [
@@ -117,20 +127,32 @@ TEXTS_DIFFER = "The records get the text of value. If you edited value_decoded i
         ("long", (1_790_000_000_000).to_bytes(8), 8, (8).to_bytes(8)),
         ("double", bytes(8), 2.0, b"\x40" + bytes(7)),
         ("base64", b"\0\0\0\0\1a", "AAAAAAFi", b"\0\0\0\0\1b"),
-        ("text", b"old", "new", None),
-        ("uuid", b"6630AAD4-CE76-484F-9ADD-9A4B7D0EEE01", "00000000-0000-0000-0000-000000000007", None),
+        ("text", b"old", "new", b"new"),
+        ("uuid", b"6630AAD4-CE76-484F-9ADD-9A4B7D0EEE01", SEVEN, SEVEN.encode()),
+        ("uuid", b"\xff" * 16, SEVEN, SEVEN.encode()),
+        ("json", b'{"b": 1.0, "a": 1}', {"b": 1.0, "a": True}, b'{"b":1.0,"a":true}'),
+        ("msgpack", b"\x91\1", [2], b"\x91\2"),
+        ("hex", b"\0\0\0\0\1a", "61", b"a"),
     ],
 )
-def test_an_edit_of_a_plain_value_is_sent_or_reported_as_ignored(name, data, new_value, new_data):
+def test_an_edit_of_a_plain_value_is_sent_or_rejected(name, data, new_value, new_data):
     (line,) = consumed_lines([Record(0, 0, None, data, ())], value_format=Format(name))
-    lines = [line, *[edited(line, lambda value: new_value)] * 2]
-    records, warnings = produced_records(lines, f"--value-format {name}")
-    assert [record.value for record in records] == [data, *[new_data or data] * 2]
-    assert records[0].warnings == ()
-    assert [TEXTS_DIFFER in warning for warning in warnings] == [True] * (new_data is None)
+    edit = edited(line, lambda value: new_value)
+    with pytest.raises(Failure, match="Line 2: the bytes of value would be sent, but value_decoded may differ"):
+        produced_records([line, edit], "")
+    assert produced_records([without(edit, "value_decoded")], "")[0][0].value == data
+    if name in ("text", "uuid"):
+        with pytest.raises(Failure, match="Line 1: value and value_decoded differ"):
+            produced_records([edit], f"--value-format {name}")
+        edit = without(edit, "value", "value_base64")
+    records, warnings = produced_records([line, edit], f"--value-format {name}")
+    assert ([record.value for record in records], warnings) == ([data, new_data], [])
 
 
-def test_an_edit_of_the_raw_text_is_sent_and_not_reported_as_ignored():
+def test_an_edit_of_the_raw_text_is_sent_once_the_decoded_field_is_removed():
     (line,) = consumed_lines([Record(0, 0, None, b"old", ())], value_format=Format("text"))
-    records, warnings = produced_records([line.replace(b'"value":"old"', b'"value":"new"')], "--value-format text")
-    assert ([record.value for record in records], warnings) == ([b"new"], [TEXTS_DIFFER])
+    edit = line.replace(b'"value":"old"', b'"value":"new"')
+    with pytest.raises(Failure, match="value and value_decoded differ"):
+        produced_records([edit], "--value-format text")
+    records, warnings = produced_records([without(edit, "value_decoded")], "--value-format text")
+    assert ([record.value for record in records], warnings) == ([b"new"], [])

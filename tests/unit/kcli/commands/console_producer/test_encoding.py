@@ -1,6 +1,7 @@
-"""What the producer says when it encodes a consumed record in a way that loses something, and when it stays quiet."""
+"""The producer rejects a consumed record that it would encode with a loss, and only such a record."""
 
 import json
+import shlex
 
 import msgpack
 import pytest
@@ -28,12 +29,20 @@ def registry_url(tmp_path_factory):
 
 
 def lines_of(value, headers=(), name="auto"):
-    """Return two equal lines, to show that a warning is given once."""
+    """Return two equal lines, to show that the first changes nothing for the second."""
     return consumed_lines([Record(0, 0, None, value, headers)] * 2, SCHEMAS, value_format=Format(name))
 
 
-def about_the_value(*remarks):
-    return [f"Warning: in line 1, the value has {remark}." for remark in remarks]
+def produced_after_advice(lines, options, remarks, registry_url=""):
+    """Return the first record. If the lines are rejected with a remark, their raw fields are removed."""
+    for remark in remarks:
+        with pytest.raises(Failure) as rejection:
+            produced_records(lines, options, registry_url)
+        assert rejection.value.message == f"Line 1: the value has {remark}."
+        lines = [json.dumps(json.loads(line) | {"value": None, "value_base64": None}).encode() for line in lines]
+    records, warnings = produced_records(lines, options, registry_url)
+    assert warnings == []
+    return records[0]
 
 
 @pytest.mark.parametrize(("value", "headers"), [(framing.prefix(IDS["string"]) + HELLO, ()), (HELLO, (ID_HEADER,))])
@@ -48,15 +57,56 @@ def test_a_prefix_that_is_typed_in_hex_replaces_the_id_in_a_header():
     assert (record.value, record.headers, warnings) == (framing.prefix(1) + HELLO, (), [])
 
 
-def test_a_key_whose_id_leaves_its_header_gets_one_warning(registry_url):
+def test_a_key_whose_id_would_leave_its_header_is_rejected(registry_url):
     original = Record(0, 0, HELLO, b"v", (("__key_schema_id", ID_HEADER[1]),))
-    _, (warning,) = produced_records(consumed_lines([original] * 2, SCHEMAS), "--key-schema string", registry_url)
-    assert "the key's schema ID moves from a header into the key" in warning
+    (line,) = consumed_lines([original], SCHEMAS)
+    with pytest.raises(Failure, match="the key's schema ID would move from a header into the key"):
+        produced_records([line], "--key-schema string", registry_url)
+    without_header = json.dumps(json.loads(line) | {"headers": []}).encode()
+    assert produced_records([without_header], "--key-schema string", registry_url)[0][0].key == ID_HEADER[1] + HELLO
 
 
-def test_an_edit_of_the_raw_text_is_sent():
-    line = lines_of(b"old", name="text")[0].replace(b'"value":"old"', b'"value":"new"')
-    assert produced_records([line], "--value-format text")[0][0].value == b"new"
+@pytest.mark.parametrize("name", ["text", "json"])
+def test_unchanged_bytes_keep_the_header_with_their_schema_id(name):
+    headers = (("a", b"1"), ID_HEADER, ("b", None))
+    lines = [*consumed_lines([Record(0, 0, None, b"[1]", headers)]), *lines_of(b"[1]", headers, name)]
+    records, _ = produced_records(lines, f"--value-format {name}")
+    assert {(record.value, record.headers) for record in records} == {(b"[1]", headers)}
+
+
+def produced_protobuf(directory, data, old, new):
+    """Consume `data` with a schema file, replace some text in its decoded field, and produce it with that file."""
+    path = directory / "m.proto"
+    path.write_text('syntax = "proto3"; message M { string name = 1; }')
+    (line,) = consumed_lines([Record(0, 0, None, data, ())], value_format=Format("protobuf", str(path), "M"))
+    options = f"--value-schema {shlex.quote(str(path))} --value-type M"
+    return produced_records([line.replace(b'"%b"}' % old, b'"%b"}' % new)], options)[0][0].value
+
+
+@pytest.mark.parametrize("prefix", [b"", framing.prefix(7, [0])])
+def test_an_edit_that_would_drop_unknown_protobuf_fields_is_rejected(tmp_path, prefix):
+    with pytest.raises(Failure, match="the value has fields that are not in the schema, and would be lost"):
+        produced_protobuf(tmp_path, prefix + b"\n\3ann\x10\5", b"ann", b"bob")
+
+
+@pytest.mark.parametrize(("name", "data"), [(b"ann", b"\5\n\3ann"), (b"anna", b"\6\n\4anna")])
+def test_a_delimited_protobuf_message_keeps_its_length(tmp_path, name, data):
+    assert produced_protobuf(tmp_path, b"\5\n\3ann", b"ann", name) == data
+
+
+def test_a_string_may_become_the_base64_of_another_field():
+    line = lines_of(msgpack.packb({"name": "ann", "ratio": 0.0}), name="msgpack")[0].replace(b'"ann"', b'"AAAA"')
+    record = produced_after_advice([line], "--value-format msgpack", [])
+    assert record.value == msgpack.packb({"name": "AAAA", "ratio": 0.0})
+
+
+@pytest.mark.parametrize(("last", "remarks"), [(b"hello", []), ("aGVsbG8=", [base64_changes.BYTES_AS_TEXT])])
+def test_all_strings_of_a_large_record_are_checked(last, remarks):
+    words = [f"id{number:06}" for number in range(3 * base64_changes.MAX_SEARCHES)]
+    original, payload = msgpack.packb(["old", *words, b"hello"]), msgpack.packb(["new", *words, last])
+    reported = []
+    base64_changes.report(json.dumps(["new", *words, "aGVsbG8="]).encode(), original, payload, reported.append)
+    assert reported == remarks
 
 
 @pytest.mark.parametrize(
@@ -70,9 +120,9 @@ def test_an_edit_of_the_raw_text_is_sent():
         ("string", b"\x08PAID", "string", []),
     ],
 )
-def test_a_change_between_bytes_and_text_gets_one_warning(registry_url, old, body, new, remarks):
-    _, warnings = produced_records(lines_of(framing.prefix(IDS[old]) + body), f"--schema {new}", registry_url)
-    assert warnings == about_the_value(*remarks)
+def test_a_change_between_bytes_and_text_is_rejected(registry_url, old, body, new, remarks):
+    record = produced_after_advice(lines_of(framing.prefix(IDS[old]) + body), f"--schema {new}", remarks, registry_url)
+    assert (record.value == framing.prefix(IDS[new]) + body) == (not remarks)
 
 
 def test_base64_in_json_becomes_bytes_and_back_quietly(registry_url):
@@ -106,11 +156,10 @@ def test_base64_in_json_becomes_bytes_and_back_quietly(registry_url):
         "equal keys",
     ],
 )
-def test_an_edit_of_message_pack_keeps_the_types_or_warns(original, edit, result, remarks):
+def test_an_edit_of_message_pack_keeps_the_types_or_is_rejected(original, edit, result, remarks):
     lines = lines_of(msgpack.packb(original), name="msgpack")
     edited = [json.dumps(json.loads(line) | {"value_decoded": edit}).encode() for line in lines]
-    (record, _), warnings = produced_records(edited, "--value-format msgpack")
-    assert (record.value, warnings) == (msgpack.packb(result), about_the_value(*remarks))
+    assert produced_after_advice(edited, "--value-format msgpack", remarks).value == msgpack.packb(result)
 
 
 @pytest.mark.parametrize(

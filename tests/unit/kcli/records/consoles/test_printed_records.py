@@ -1,5 +1,7 @@
 """The console consumer's output for records with schemas, and how the console producer parses that output."""
 
+import json
+
 import pytest
 
 from kcli.commands.console_producer.encoding import EncodingParser
@@ -94,10 +96,13 @@ def test_explicit_message_type_is_used_if_the_schema_lacks_the_printed_type():
     )
 
 
-def test_fields_that_the_schema_lacks_are_left_out_with_a_warning():
-    record = parser_for("events").parse(printed(CLOSED + b"\x10\x01"), 1)
-    warning = "Warning: in line 1, the value has fields that are not in the schema; they are omitted."
-    assert (record.value, record.warnings) == (CLOSED, (warning,))
+def test_fields_that_the_schema_lacks_are_left_out_only_without_the_raw_field():
+    line = printed(CLOSED + b"\x10\x01")
+    with pytest.raises(Failure, match="the value has fields that are not in the schema, and would be lost"):
+        parser_for("events").parse(line, 1)
+    without_bytes = json.dumps(json.loads(line) | {"value": None, "value_base64": None}).encode()
+    record = parser_for("events").parse(without_bytes, 1)
+    assert (record.value, record.warnings) == (CLOSED, ())
 
 
 def test_edited_line_is_rejected_until_its_invalid_utf_8_is_corrected():

@@ -184,26 +184,6 @@ def test_dump_of_kcat_is_read_as_a_record() -> None:
     assert JsonRecordParser().parse(line, 1) == ParsedRecord(b"ann", None, (("a", b"1"), ("b", None)), 2, 1769860800000)
 
 
-@pytest.mark.parametrize(
-    ("line", "ignored"),
-    [
-        (b'{"value": "[1]", "value_decoded": [2]}', ["value_decoded"]),
-        (b'{"value": null, "value_decoded": [2]}', ["value_decoded"]),
-        (b'{"value_base64": "/w==", "value_decoded": {"id": 1}}', ["value_decoded"]),
-        (b'{"key": "[1]", "key_decoded": [2], "value": "a"}', ["key_decoded"]),
-        (b'{"key": "a", "key_decoded": [], "value": "a", "value_decoded": []}', ["key_decoded", "value_decoded"]),
-        (rb'{"value": "{\"a\": 1, \"b\": 2}", "value_decoded": {"b":2,"a":1}}', []),
-        (b'{"value": [1], "value_decoded": [1]}', []),
-        (b'{"value": "edited text", "value_decoded": "text"}', []),
-        (b'{"value": "a", "value_decoded": [2], "value_schema": {"type": "AVRO", "id": 1}}', []),
-    ],
-)
-def test_a_decoded_document_that_may_be_edited_is_reported_once(line, ignored):
-    parser = JsonRecordParser()
-    assert [warning.partition(" is ignored")[0] for warning in parser.parse(line, 1).warnings] == ignored
-    assert not parser.parse(line, 2).warnings
-
-
 def test_a_decoded_document_may_be_too_deep_to_compare():
     nested = b"[" * 1020 + b"]" * 1020
     assert JsonRecordParser().parse(b'{"value": "%b", "value_decoded": %b}' % (nested, nested), 1).value == nested

@@ -1,0 +1,93 @@
+"""Without a format, the producer sends a line's bytes only if they mean what its decoded fields say."""
+
+import pytest
+
+from kcli.errors import Failure
+from kcli.records.registry import JSON
+from kcli.records.serialization import Notation, framing
+from kcli.records.serialization.formats import Format
+from kcli_protocol.records.batch import Record
+from tests.support.running.record_lines import consumed_lines, produced_records, saved_registry
+from tests.support.sample_data.memory_schemas import MemorySchemas
+
+SCHEMAS = MemorySchemas()
+for subject, field in (("s", "n"), ("other", "cents")):
+    SCHEMAS.add(subject, {"type": "record", "name": "R", "fields": [{"name": field, "type": ["null", "long"]}]})
+SCHEMAS.add("json", {}, JSON)
+LARGE = 2**60 + 1
+RECORD = Record(0, 0, (5).to_bytes(8), framing.prefix(1) + b"\2" + framing.varint(LARGE), ())
+(LINE,) = consumed_lines([RECORD], SCHEMAS)
+
+
+@pytest.fixture(scope="module")
+def registry_url(tmp_path_factory):
+    return saved_registry(SCHEMAS, tmp_path_factory.mktemp("schemas"))
+
+
+def test_unedited_lines_need_no_format_even_if_a_tool_has_rounded_their_numbers(registry_url):
+    lines = [
+        LINE,
+        *consumed_lines([RECORD], SCHEMAS, key_format=Format("long"), value_format=Format("hex")),
+        *consumed_lines([RECORD], SCHEMAS, value_format=Format(subject="s")),
+        *consumed_lines([RECORD], SCHEMAS, notation=Notation.CONFLUENT),
+        *(LINE.replace(b"%d" % LARGE, rounded) for rounded in (b"1152921504606847000", b"1.152921504606847e+18")),
+    ]
+    records, warnings = produced_records(lines, "", registry_url)
+    assert ({(record.key, record.value) for record in records}, warnings) == ({(RECORD.key, RECORD.value)}, [])
+
+
+@pytest.mark.parametrize("number", [7, LARGE + 1])
+def test_an_edit_needs_the_schema(registry_url, number):
+    edit = LINE.replace(b"%d" % LARGE, b"%d" % number)
+    with pytest.raises(Failure, match=f'read it as {{"n":{LARGE}}}, not as its value_decoded'):
+        produced_records([edit], "", registry_url)
+    (record,), _ = produced_records([edit], "--schema s", registry_url)
+    assert record.value == framing.prefix(1) + b"\2" + framing.varint(number)
+
+
+@pytest.mark.parametrize(("schema_id", "problem"), [(2, 'read it as {"cents":'), (99, "cannot decode it")])
+def test_an_id_that_means_another_schema_or_none_is_sent_only_without_the_registry(registry_url, schema_id, problem):
+    source = MemorySchemas()
+    source.versions.append(SCHEMAS.versions[0]._replace(id=schema_id))
+    original = RECORD._replace(value=framing.prefix(schema_id) + RECORD.value[5:])
+    lines = consumed_lines([original] * 2, source)
+    with pytest.raises(Failure, match=f"schema ID {schema_id} of the value, consumers of this cluster {problem}"):
+        produced_records(lines, "", registry_url)
+    records, (warning,) = produced_records(lines, "")
+    assert [record.value for record in records] == [original.value] * 2
+    assert f"keeps its bytes and its schema ID {schema_id} unchecked" in warning
+
+
+def test_an_edit_of_json_with_a_schema_id_is_noticed_without_the_registry():
+    (line,) = consumed_lines([Record(0, 0, None, framing.prefix(3) + b"[1]", ())], SCHEMAS)
+    with pytest.raises(Failure, match="Line 2: the bytes of value would be sent"):
+        produced_records([line, line.replace(b'"value_decoded":[1]', b'"value_decoded":[2]')], "")
+
+
+@pytest.mark.parametrize(
+    ("line", "part"),
+    [
+        (b'{"value": "[1]", "value_decoded": [2]}', "value"),
+        (b'{"value": null, "value_decoded": [2]}', "value"),
+        (b'{"value_base64": "/w==", "value_decoded": {"id": 1}}', "value"),
+        (b'{"key": "[1]", "key_decoded": [2], "value": "a"}', "key"),
+        (b'{"value": "edited text", "value_decoded": "text"}', "value"),
+        (b'{"value": "a", "value_decoded": [2], "value_schema": {"type": "AVRO", "id": 1}}', "value"),
+    ],
+)
+def test_a_decoded_field_that_no_format_reads_is_rejected(line, part):
+    with pytest.raises(Failure, match=f"the bytes of {part} would be sent"):
+        produced_records([line], "")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        rb'{"value": "{\"a\": 1.0, \"b\": 2}", "value_decoded": {"b":2,"a":1}}',
+        b'{"value": [1], "value_decoded": [1]}',
+        b'{"value": null, "value_decoded": null}',
+        b'{"value": "new text", "value_schema": {"type": "AVRO", "id": 1}}',
+    ],
+)
+def test_a_line_whose_fields_agree_is_sent(line):
+    assert produced_records([line], "")[1] == []
