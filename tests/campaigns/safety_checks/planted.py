@@ -983,4 +983,31 @@ CHANGES = (
     ),
 )
 
-BUGS = (*PINNED_CLUSTER, *PROTECTION, *KEEPING_DATA, *PLANNING, *MOVING, *CHANGES)
+RECORD_FORMATS = (
+    GuardBug(
+        name="edits-are-ignored",
+        file="kcli/commands/console_producer/schema_check.py",
+        old="elif decoded_name in fields and not",
+        new="elif False and not",
+        harm="the producer stores the old bytes of an edited line",
+        tests=("tests/unit/kcli/commands/console_producer/test_schema_check.py",),
+    ),
+    GuardBug(
+        name="losses-are-stored",
+        file="kcli/commands/console_producer/encoding.py",
+        old="partial(_reject_loss, number, part, printed)",
+        new="ignore_remark",
+        harm="an edit drops unknown fields, or turns bytes into their base64",
+        tests=("tests/unit/kcli/commands/console_producer/test_encoding.py",),
+    ),
+    GuardBug(
+        name="a-subject-reads-any-id",
+        file="kcli/records/serialization/named_formats.py",
+        old="        raise self._writers.no_version(frame)",
+        new="        return None",
+        harm="a record of another type is printed with the named schema's fields",
+        tests=("tests/unit/kcli/records/serialization/test_named_formats.py",),
+    ),
+)
+
+BUGS = (*PINNED_CLUSTER, *PROTECTION, *RECORD_FORMATS, *KEEPING_DATA, *PLANNING, *MOVING, *CHANGES)
