@@ -76,8 +76,6 @@ def test_producer_rejects_a_schema_id_in_json_input_that_now_means_another_schem
     assert outcome(lines.replace(b"price", b"age"), "--schema", "t-value") == ([], 0)
     unchecked = "Warning: the value of line 1 keeps its bytes and its schema ID 1 unchecked, because "
     assert outcome(lines, "-X", "schema.registry.url=") == ([unchecked + "no schema registry is configured."], 0)
-    wrong_server = f"schema.registry.url={cluster.schema_registry_url}/no-registry"
-    assert outcome(lines, "-X", wrong_server) == ([unchecked + "the schema registry cannot be used."], 0)
     cluster.reset()
     assert outcome(lines) == ([rejection + "cannot decode it."], 1)
 

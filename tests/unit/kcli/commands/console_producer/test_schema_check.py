@@ -1,5 +1,8 @@
 """Without a format, the producer sends a line's bytes only if they mean what its decoded fields say."""
 
+import threading
+from http.server import BaseHTTPRequestHandler, HTTPServer
+
 import pytest
 
 from kcli.errors import Failure
@@ -56,6 +59,23 @@ def test_an_id_that_means_another_schema_or_none_is_sent_only_without_the_regist
     records, (warning,) = produced_records(lines, "")
     assert [record.value for record in records] == [original.value] * 2
     assert f"keeps its bytes and its schema ID {schema_id} unchecked" in warning
+
+
+@pytest.mark.parametrize("status", [403, 500])
+def test_a_restore_needs_no_working_registry(status):
+    class FailingRegistry(BaseHTTPRequestHandler):
+        def do_GET(self):
+            self.send_response(status)
+            self.end_headers()
+            self.wfile.write(b'{"error_code": %d, "message": "No"}' % status)
+
+    with HTTPServer(("127.0.0.1", 0), FailingRegistry) as server:
+        threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
+        try:
+            records, (warning,) = produced_records([LINE] * 2, "", f"http://127.0.0.1:{server.server_port}")
+        finally:
+            server.shutdown()
+    assert ([record.value for record in records], "schema ID 1 unchecked" in warning) == ([RECORD.value] * 2, True)
 
 
 def test_an_edit_of_json_with_a_schema_id_is_noticed_without_the_registry():
