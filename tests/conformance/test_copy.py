@@ -16,7 +16,9 @@ from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
 from tests.support.running.shell import Shell
 from tests.support.servers.broker import Broker
+from tests.support.servers.nodes import OPEN_WITH_ACLS
 from tests.support.servers.secured import Secured
+from tests.support.waiting import until
 from tests.support.workloads.clients import consume, create_topic, librdkafka_admin, produce
 from tests.support.workloads.keyed_application import KeyedApplication, advised_commands
 
@@ -251,16 +253,111 @@ def fill_table(broker, topic: str, counts: tuple[int, int], partitioner: str = "
         pytest.param((3, 3), 3, "murmur2_random", "--grep new", marks=pytest.mark.long),
     ],
 )
-def test_an_application_continues_on_a_copy_unless_it_has_warned(
-    broker, copy, counts, target_count, partitioner, options
+def test_an_application_continues_on_a_copy_unless_it_needs_a_confirmation(
+    broker, copy, kcli, counts, target_count, partitioner, options
 ) -> None:
     target = create_topic(broker.bootstrap, partitions=target_count, cleanup_policy="compact")
     fill_table(broker, source := f"{target}-source", counts, partitioner)
-    warnings = copy(f"{source} --to-topic {target} {options}")["warnings"]
-    wrong_keys = KeyedApplication(broker.bootstrap, target, partitioner).wrong_keys_after_changes(KEYS, b"new")
-    has_warned = any("an old value comes last" in warning for warning in warnings)
-    assert has_warned == (counts[0] < counts[1] and "--since" not in options)
-    assert has_warned or not wrong_keys
+    _, err, code = kcli(f"copy {source} --to-topic {target} {options}")
+    application = KeyedApplication(broker.bootstrap, target, partitioner)
+    if counts[0] < counts[1] and "--since" not in options:
+        assert (code, "an old value comes last" in err, application.records()) == (1, True, [])
+        assert "an old value comes last" in copy(f"{source} --to-topic {target} {options} --yes")["warnings"][1]
+    else:
+        assert (code, application.wrong_keys_after_changes(KEYS, b"new")) == (0, set())
+
+
+@pytest.mark.parametrize("partitioner", ["consistent_random", pytest.param("murmur2_random", marks=pytest.mark.long)])
+def test_keys_of_librdkafka_are_moved_only_by_a_specified_partitioner(broker, copy, kcli, partitioner) -> None:
+    """The target is named as another cluster, which gets no other config of -X."""
+    target = create_topic(broker.bootstrap, partitions=5)
+    fill_table(broker, source := f"{target}-source", (3, 3), "consistent_random")
+    line = f"{source} --to-topic {target} --to-bootstrap-server {broker.bootstrap}"
+    _, err, code = kcli(f"copy {line} --yes")
+    assert (code, f"-X partitioner={partitioner} " in err) == (1, True)
+    copy(f"{line} -X partitioner={partitioner}")
+    KeyedApplication(broker.bootstrap, source, "consistent_random").put(KEYS, b"newer")
+    assert "are placed as in earlier runs" in copy(f"{line} -X partitioner=fnv1a")["warnings"][0]
+    assert KeyedApplication(broker.bootstrap, target, partitioner).wrong_keys_after_changes(KEYS, b"newer") == set()
+
+
+@pytest.mark.long
+def test_keys_that_no_hash_has_placed_are_copied_to_a_plain_topic_with_a_warning(broker, copy) -> None:
+    source, target = (create_topic(broker.bootstrap, partitions=count) for count in (3, 2))
+    spread = ({"key": key, "value": b"v", "partition": partition} for key in KEYS for partition in range(3))
+    KeyedApplication(broker.bootstrap, source).send(spread)
+    assert "an old value comes last" in copy(f"{source} --to-topic {target}")["warnings"][1]
+
+
+@pytest.mark.long
+def test_timestamps_do_not_decide_the_order_of_a_key(broker, copy) -> None:
+    source = create_topic(broker.bootstrap, partitions=12)
+    target = create_topic(broker.bootstrap, partitions=2, cleanup_policy="compact")
+    for value, age in ((b"old", 1), (b"corrected", 2)):
+        KeyedApplication(broker.bootstrap, source).put(KEYS[:6], value, timestamp=hours_ago(age))
+    copy(f"{source} --to-topic {target}")
+    assert KeyedApplication(broker.bootstrap, target).wrong_keys_after_changes(KEYS[:6], b"corrected") == set()
+
+
+@pytest.mark.parametrize(
+    ("source_configs", "target_configs", "needs_yes"),
+    [
+        ({"retention_ms": "-1"}, {}, True),
+        pytest.param(
+            {"retention_ms": "-1"}, {"retention_ms": "-1", "retention_bytes": "500"}, True, marks=pytest.mark.long
+        ),
+        pytest.param({}, {}, False, marks=pytest.mark.long),
+    ],
+)
+def test_a_copy_into_a_shorter_retention_needs_a_confirmation(
+    broker, copy, kcli, source_configs, target_configs, needs_yes
+) -> None:
+    source, target = (create_topic(broker.bootstrap, **configs) for configs in (source_configs, target_configs))
+    produce(broker.bootstrap, source, VALUES, timestamp=hours_ago(170))
+    _, err, code = kcli(f"copy {source} --to-topic {target}")
+    assert (code, err.count("To keep them, raise it first.")) == (needs_yes, 1)
+    if needs_yes:
+        data = copy(f"{source} --to-topic {target} --yes")
+        assert (data["result"]["records"], len(data["warnings"])) == (100, 1)
+
+
+@pytest.mark.long
+def test_a_target_is_not_created_unasked_without_the_configs_of_its_source(calls, broker_kind, tmp_path) -> None:
+    configs = OPEN_WITH_ACLS | {"super.users": "User:other", "allow.everyone.if.no.acl.found": "true"}
+    with broker_kind(tmp_path / "broker", configs) as broker:
+
+        def call(line: str):
+            return calls.kcli([*line.split(), "--bootstrap-server", broker.bootstrap], b"", tmp_path)
+
+        create_topic(broker.bootstrap, "users", cleanup_policy="compact")
+        call("acls --add --allow-principal User:ANONYMOUS --operation Read --topic users")
+        refused = call("copy users --to-topic backup --create")
+        assert (refused.returncode, b"To choose its configs, create it first." in refused.stderr) == (1, True)
+        create_topic(broker.bootstrap, "backup", cleanup_policy="compact")
+        assert call("copy users --to-topic backup --create").returncode == 0
+
+
+@pytest.mark.parametrize(
+    "configs", [{}, pytest.param({"message_timestamp_type": "LogAppendTime"}, marks=pytest.mark.long)]
+)
+def test_an_earlier_copy_is_recognized_before_the_records_of_others(broker, copy, kcli, configs) -> None:
+    source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, **configs)
+    produce(broker.bootstrap, source, VALUES, timestamp=hours_ago(1))
+    produce(broker.bootstrap, target, [b"its own"])
+    copy(f"{source} --to-topic {target}")
+    produce(broker.bootstrap, target, [b"its own"])
+    _, err, code = kcli(f"copy {source} --to-topic {target} --partition 0")
+    assert (code, err.startswith(f"{target} already has a record that would be copied")) == (1, True)
+
+
+def test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones(broker, copy, kcli) -> None:
+    older, newer, target = (create_topic(broker.bootstrap, cleanup_policy="compact") for _ in range(3))
+    for topic, age in ((older, 3), (target, 2), (newer, 1)):
+        produce(broker.bootstrap, topic, [topic.encode()], key=b"ann", timestamp=hours_ago(age))
+    _, err, code = kcli(f"copy {older} --to-topic {target}")
+    assert (code, "with values that are at least as new" in err) == (1, True)
+    copy(f"{newer} --to-topic {target}")
+    assert [value.decode() for _, _, value, _ in contents(broker, target)] == [target, newer]
 
 
 def test_the_guide_keeps_the_order_of_keys_in_a_topic_that_has_grown(broker, copy, tmp_path) -> None:
@@ -300,19 +397,43 @@ def test_a_fixed_since_reports_records_that_were_deleted_between_two_runs(broker
 
 @pytest.mark.long
 @pytest.mark.parametrize(
-    ("since", "until", "first_age", "later_age"),
-    [("-3h", None, 0, 4), (3, None, 4, 4), (3, 1, 2, 0)],
-    ids=["moving start", "start not reached", "after the end"],
+    ("since", "until_age", "first_age", "later_age"),
+    [("-3h", None, 0, 4), (3, None, 4, 4), (3, 1, 2, 0), (None, 1, 2, 0)],
+    ids=["moving start", "start not reached", "after the end", "only an end"],
 )
 def test_deleted_records_that_were_never_selected_are_not_reported(
-    broker, copy, since, until, first_age, later_age
+    broker, copy, since, until_age, first_age, later_age
 ) -> None:
     source = create_topic(broker.bootstrap)
     produce(broker.bootstrap, source, [b"first"], timestamp=hours_ago(first_age))
-    line = f"{source} --to-prefix copy- --create --since {since if isinstance(since, str) else hours_ago(since)}"
-    line += f" --until {hours_ago(until)}" if until else ""
+    line = f"{source} --to-prefix copy- --create"
+    line += f" --since {since if isinstance(since, str) else hours_ago(since)}" if since else ""
+    if until_age:
+        line += f" --until {hours_ago(until_age)}"
+        produce(broker.bootstrap, source, [b"ends the range"])
     copy(line)
     produce(broker.bootstrap, source, VALUES, timestamp=hours_ago(later_age))
     produce(broker.bootstrap, source, [b"last"])
     delete_records(broker, source, 50)
     assert copy(line)["result"]["deleted"] == []
+
+
+@pytest.mark.parametrize(
+    "selection",
+    ["--since -1h", *(pytest.param(text, marks=pytest.mark.long) for text in ("--last 500", "--until +1h"))],
+)
+def test_deleted_records_that_may_have_been_selected_are_reported_once(broker, copy, kcli, selection) -> None:
+    """After the deletion, the log begins with a transaction marker, and not with a record."""
+    source = create_topic(broker.bootstrap)
+    produce(broker.bootstrap, source, VALUES[:10])
+    line = f"{source} --to-prefix copy- --create {selection.replace('+1h', str(hours_ago(-1)))}"
+    copy(line)
+    KeyedApplication(broker.bootstrap, source).send(({"value": value} for value in VALUES), "commit")
+    until(lambda: kcli(f"get-offsets --topic {source}")[0].endswith(":111\n"), 30, "the marker")
+    produce(broker.bootstrap, source, VALUES[:5])
+    delete_records(broker, source, 110)
+    notice = f"The records of {source}-0 from offset 10 to 109 were deleted before they could be read."
+    for option, exit_code in (("--dry-run", 0), ("", 1)):
+        _, err, code = kcli(f"copy {line} {option}")
+        assert ([text for text in err.splitlines() if "were deleted" in text], code) == ([notice], exit_code)
+    assert len(contents(broker, f"copy-{source}")) == 15

@@ -8,17 +8,17 @@ import confluent_kafka
 import pytest
 
 from kcli.clock import wall_clock_ms
+from kcli.commands.copy.schema_plan import LAST_OFFSETS
 from kcli.records.registry import AVRO, Reference, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE, framing
 from kcli.records.serialization.decoder import RecordDecoder
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
-from tests.support.running.shell import Shell
 from tests.support.servers.broker import Broker
 from tests.support.waiting import free_port, until
 from tests.support.workloads.clients import consume, create_topic, produce
-from tests.support.workloads.keyed_application import KeyedApplication, advised_commands
+from tests.support.workloads.keyed_application import KeyedApplication
 
 
 class Side(NamedTuple):
@@ -185,29 +185,31 @@ def has_key_warning(data: dict) -> bool:
 
 
 @pytest.mark.parametrize(
-    ("counts", "is_same_registry", "is_harmed"),
+    ("counts", "is_same_registry", "partitioner", "moves_new_keys"),
     [
-        ((3, 3), False, True),
-        pytest.param((3, 4), False, False, marks=pytest.mark.long),
-        pytest.param((1, 1), False, False, marks=pytest.mark.long),
-        pytest.param((3, 3), True, False, marks=pytest.mark.long),
+        ((3, 3), False, "consistent_random", True),
+        pytest.param((3, 3), False, "murmur2_random", True, marks=pytest.mark.long),
+        pytest.param((3, 4), False, "murmur2_random", False, marks=pytest.mark.long),
+        pytest.param((1, 1), False, "murmur2_random", False, marks=pytest.mark.long),
+        pytest.param((3, 3), True, "murmur2_random", False, marks=pytest.mark.long),
     ],
 )
-def test_an_application_continues_on_keys_with_schemas_unless_the_copy_has_warned(
-    source, target, copy, counts, is_same_registry, is_harmed
+def test_an_application_continues_on_a_copy_of_keys_with_schemas(
+    source, target, copy, counts, is_same_registry, partitioner, moves_new_keys
 ) -> None:
     side = source if is_same_registry else target
     topic = create_topic(source.bootstrap, partitions=counts[0])
     copied = create_topic(side.bootstrap, partitions=counts[1])
-    KeyedApplication(source.bootstrap, topic).put(account_keys(source, topic), b"open")
+    KeyedApplication(source.bootstrap, topic, partitioner).put(account_keys(source, topic), b"open")
     reports = [copy(f"{topic} --to-topic {copied} --schemas {option}", to=side) for option in ("--dry-run", "")]
-    wrong_keys = KeyedApplication(side.bootstrap, copied).wrong_keys_after_changes(account_keys(side, copied), b"open")
-    assert [*map(has_key_warning, reports), bool(wrong_keys)] == [is_harmed] * 3
+    application = KeyedApplication(side.bootstrap, copied, partitioner)
+    assert application.wrong_keys_after_changes(account_keys(side, copied), b"open") == set()
+    assert [*map(has_key_warning, reports)] == [moves_new_keys] * 2
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("keeps_id", [True, False])
-def test_a_free_key_id_is_doubtful_in_a_dry_run_and_settled_before_the_first_record(calls, tmp_path, keeps_id) -> None:
+def test_an_application_continues_on_keys_whose_schema_id_was_free_at_the_target(calls, tmp_path, keeps_id) -> None:
     for old in started(tmp_path / "old"):
         for new in started(tmp_path / "new"):
             if not keeps_id:
@@ -215,26 +217,28 @@ def test_a_free_key_id_is_doubtful_in_a_dry_run_and_settled_before_the_first_rec
             create_topic(old.bootstrap, "accounts", partitions=3)
             KeyedApplication(old.bootstrap, "accounts").put(account_keys(old, "accounts"), b"open")
             line = f"copy accounts --create --schemas -b {old.bootstrap} --to-bootstrap-server {new.bootstrap}"
-            assert b"may get another schema ID" in calls.kcli([*line.split(), "--dry-run"], b"", tmp_path).stdout
-            result = calls.kcli(line.split(), b"", tmp_path)
-            assert (result.returncode, result.stderr.count(b"get another schema ID")) == (0, 0 if keeps_id else 1)
+            assert calls.kcli(line.split(), b"", tmp_path).returncode == 0
+            keys = account_keys(new, "accounts")
+            assert KeyedApplication(new.bootstrap, "accounts").wrong_keys_after_changes(keys, b"open") == set()
 
 
-def test_the_guide_moves_keys_whose_schema_id_changes(source, target, copy, calls, tmp_path) -> None:
-    create_topic(source.bootstrap, "accounts", partitions=6, cleanup_policy="compact")
-    application = KeyedApplication(source.bootstrap, "accounts")
-    # The temporary topic must keep records that are older than the default retention.
-    application.put(account_keys(source, "accounts"), b"new", timestamp=1000)
-    application.put(account_keys(source, "accounts"), b"open")
-    (warning,) = copy("accounts --schemas --dry-run")["warnings"]
-    shell = Shell(tmp_path)
-    for name, side in (("old", source), ("new", target)):
-        line = f"context set {name} --bootstrap-server {side.bootstrap}"
-        assert calls.kcli(line.split(), b"", tmp_path, environment=shell.environment).returncode == 0
-    output = shell.output(f"set -e\n{advised_commands(warning)}")
-    assert [text for text in ("another schema ID", "an old value", "will soon delete") if text in output] == []
-    keys = account_keys(target, "accounts")
-    assert KeyedApplication(target.bootstrap, "accounts").wrong_keys_after_changes(keys, b"open") == set()
+@pytest.mark.long
+def test_keys_with_a_new_id_stay_in_the_partitions_that_their_application_has_chosen(source, target, copy) -> None:
+    topic = create_topic(source.bootstrap, partitions=2)
+    keys = account_keys(source, topic)
+    KeyedApplication(source.bootstrap, topic).send({"key": key, "partition": key[-1] // 60} for key in keys)
+    (warning,) = copy(f"{topic} --schemas")["warnings"]
+    assert ("keep their partitions" in warning, target.decoded(topic)) == (True, source.decoded(topic))
+
+
+@pytest.mark.long
+def test_new_key_ids_in_a_topic_that_has_grown_need_a_confirmation(source, copy) -> None:
+    topic = create_topic(source.bootstrap, partitions=2)
+    application = KeyedApplication(source.bootstrap, topic)
+    application.put(account_keys(source, topic), b"old")
+    application.grow(3)
+    application.put(account_keys(source, topic), b"new")
+    assert "an old value comes last" in copy(f"{topic} --schemas", 1)
 
 
 @pytest.mark.parametrize(
@@ -279,12 +283,53 @@ def produce_two_versions(source: Side) -> str:
     return topic
 
 
-def test_copy_warns_if_an_older_schema_becomes_the_latest(source, target, copy) -> None:
+def test_an_older_schema_becomes_the_latest_only_after_a_confirmation(source, target, copy) -> None:
     topic = produce_two_versions(source)
     assert copy(f"{topic} --schemas --from-offset 1")["warnings"] == []
-    (warning,) = copy(f"{topic} --schemas --until-offset 1")["warnings"]
-    assert warning.startswith(f"Version 1 of the source's schema becomes the latest version of {topic}-value ")
+    message = f"Version 1 of the source's schema becomes the latest version of {topic}-value "
+    assert message in copy(f"{topic} --schemas --until-offset 1", 1)
+    assert "tip" in target.registry.version(f"{topic}-value").schema.text
+    (warning,) = copy(f"{topic} --schemas --until-offset 1 --yes")["warnings"]
+    assert warning.startswith(message)
     assert "tip" not in target.registry.version(f"{topic}-value").schema.text
+
+
+@pytest.mark.long
+def test_older_schemas_are_recognized_although_their_references_have_other_numbers(source, target, copy) -> None:
+    topic = create_topic(source.bootstrap)
+    for version, fields in enumerate(({"cents": "int"}, {"cents": "int", "mills": "int"}), start=1):
+        source.registry.register(f"{topic}-price", avro("Price", **fields))
+        schema = avro("Trip", Reference("Price", f"{topic}-price", version), fare="Price")
+        prefix = framing.prefix(source.registry.register(f"{topic}-value", schema))
+        produce(source.bootstrap, topic, [prefix + b"\2" * len(fields)])
+    for name in ("euros", "francs"):
+        target.registry.register(f"{topic}-price", avro("Price", **{name: "int"}))
+    target.registry.set_compatibility("NONE", f"{topic}-value")
+    copy(f"{topic} --schemas --from-offset 1")
+    error = copy(f"{topic} --schemas --until-offset 1", 1)
+    assert [f"the latest version of {topic}-{name} " in error for name in ("value", "price")] == [True, True]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("later_records", [0, LAST_OFFSETS])
+def test_an_older_schema_among_later_records_never_becomes_the_latest_unasked(
+    source, target, copy, later_records
+) -> None:
+    """The rate limit ends the sample of the first records with their first batch."""
+    topic = create_topic(source.bootstrap)
+    old, new = (
+        framing.prefix(source.registry.register(f"{topic}-value", avro("Trip", **fields))) + b"\2" * len(fields)
+        for fields in ({"fare": "int"}, {"fare": "int", "tip": "int"})
+    )
+    produce(source.bootstrap, topic, [new], headers=[("padding", bytes(200_000))])
+    produce(source.bootstrap, topic, [*[new] * LAST_OFFSETS, old, *[new] * later_records])
+    line = f"{topic} --schemas --limit-rate 200kB"
+    failures = copy(line, 1 if later_records else 0)["failed"]
+    assert "tip" in target.registry.version(f"{topic}-value").schema.text
+    if later_records:
+        assert failures[0].endswith("To continue it anyway, add --yes.")
+        copy(f"{line} --yes")
+    assert target.decoded(topic) == source.decoded(topic)
 
 
 @pytest.mark.long

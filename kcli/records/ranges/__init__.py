@@ -10,6 +10,7 @@ offset_range               the values: bounds, ranges, estimates, progress
 options, progress          the options that choose ranges, the prompt before a large read; the progress bar
 source, reader             finding and estimating ranges; reading them
 merge, matches             the first or last matches of several partitions, in the order of their timestamps
+key_hash                   the hash by which a topic's producers choose partitions
 identity                   notices that the cluster or a topic was replaced
 last_records, leaderless   the offset of the last N records; partitions without a leader
 """

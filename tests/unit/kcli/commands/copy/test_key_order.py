@@ -26,10 +26,12 @@ def order_can_change(batches: Mapping[int, Sequence[Sequence[bytes]]]) -> bool:
         return key_order.can_change(source, Route("t", "copy", len(batches), 1), ranges, None)
 
 
-@pytest.mark.parametrize(("last_key", "can_change"), [(b"key-0", True), (b"key-11", False)])
-def test_a_key_that_has_moved_to_the_last_of_many_partitions_is_found(last_key: bytes, can_change: bool) -> None:
-    batches = {partition: [[b"key-%d" % partition]] for partition in range(11)}
-    assert order_can_change(batches | {11: [[last_key]]}) == can_change
+@pytest.mark.parametrize(("home_of_last_key", "can_change"), [(0, True), (11, False)])
+def test_a_key_that_has_moved_to_the_last_of_many_partitions_is_found(home_of_last_key: int, can_change: bool) -> None:
+    places = partitions_by_key([b"key-%d" % number for number in range(100)], 12, JAVA_PARTITIONER)
+    keys = {partition: key for key, partition in sorted(places.items())}
+    batches = {partition: [[keys[partition]]] for partition in range(11)}
+    assert order_can_change(batches | {11: [[keys[home_of_last_key]]]}) == can_change
 
 
 @pytest.mark.parametrize("has_later_records", [False, True])
