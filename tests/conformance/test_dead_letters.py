@@ -137,9 +137,16 @@ def test_replay_with_only_write_permission_reports_broker_rejections(calls, brok
         call(f"{grant} Write --topic orders")
         result = call("dead-letters replay letters --output json")
         assert (result.returncode, reasons(json.loads(result.stdout))) == (1, dict.fromkeys((0, 2, 4), "refused"))
-        assert b"If orders is compacted, a replay may overwrite newer values." in result.stderr
+        # Now that the origin has records, which cannot be read, every key may have a newer value.
+        unchecked = call("dead-letters replay letters --letter 0/5 --again")
+        assert (unchecked.returncode, unchecked.stdout) == (1, b"Replayed no records.\n")
+        assert b"no DescribeConfigs permission to see whether orders is compacted" in unchecked.stderr
+        assert call("dead-letters replay letters --letter 0/5 --again --overwrite").returncode == 0
         call(f"{grant} Read --topic orders")
-        assert values(broker, "orders") == [b"b", bytes(50_000), b"c"]
+        assert values(broker, "orders") == [b"b", bytes(50_000), b"c", b"c"]
+        # With Read, only the keys with later records are left.
+        again = json.loads(call("dead-letters replay letters --letter 0/1 --letter 0/5 --again --json").stdout)
+        assert (reasons(again), again["replayed"]) == ({1: "superseded"}, [{"origin": "orders", "count": 1}])
 
 
 def test_dead_letters_can_be_selected_by_offset_key_or_text(broker, kcli) -> None:
@@ -194,26 +201,33 @@ def test_a_gap_counts_only_in_the_partition_to_which_the_key_is_produced(broker,
     for deletion in admin.delete_records([confluent_kafka.TopicPartition(origin, 1, 1)]).values():
         deletion.result(30)
     KeyedApplication(broker.bootstrap, dlq).put([b"a", b"d"], b"1", headers={"source": origin})
-    assert reasons(kcli(f"dead-letters replay {dlq} --origin-header source")) == {1: "superseded"}
+    assert reasons(kcli(f"dead-letters replay {dlq} --origin-header source", exit_code=1)) == {1: "superseded"}
 
 
-def test_replay_does_not_silently_follow_inherited_headers(broker, calls, tmp_path) -> None:
+def test_without_a_partition_header_a_key_follows_the_hash_of_its_producers(broker, kcli) -> None:
+    origin, dlq = create_topic(broker.bootstrap, partitions=4), create_topic(broker.bootstrap)
+    keys = [b"key-%d" % number for number in range(40)]
+    application = KeyedApplication(broker.bootstrap, origin, "consistent_random")
+    application.put(keys, b"1")
+    KeyedApplication(broker.bootstrap, dlq).put(keys, b"1", headers={"source": origin})
+    assert kcli(f"dead-letters replay {dlq} --origin-header source")["replayed"] == [{"origin": origin, "count": 40}]
+    assert application.wrong_keys_after_changes(keys, b"1") == set()
+
+
+def test_replay_does_not_follow_inherited_headers(broker, kcli) -> None:
     orders, dlq = create_topic(broker.bootstrap), create_topic(broker.bootstrap)
     produce(broker.bootstrap, orders, [b"order"], key=b"order-1")
     KeyedApplication(broker.bootstrap, dlq).send(
-        {"key": key, "value": last_origin, "headers": spring(orders, 0) + spring(last_origin, 0)}
-        for key, last_origin in (
-            ("invoice-9", "invoices"),
-            ("invoice-9", f"{orders}-invoiced"),
-            ("order-1", f"{orders}-retry-0"),
-            ("order-1", f"{orders}-again"),
-            ("order-1", "second-chance"),
+        {"key": key, "value": value, "headers": spring(orders, offset) + spring(last_origin, 0)}
+        for key, value, offset, last_origin in (
+            ("invoice-9", "order", 0, f"{orders}-invoiced"),
+            ("order-1", "invoice", 0, "invoices"),
+            ("order-2", "deleted", 7, "invoices"),
+            ("order-1", "serialized again", 0, f"{orders}-retry-0"),
+            ("order-1", "order", 0, "shared"),
         )
     )
-    result = calls.kcli(f"dead-letters replay {dlq} --json -b {broker.bootstrap}".split(), b"", tmp_path)
-    assert (result.returncode, reasons(json.loads(result.stdout))) == (1, {0: "bad-origin", 1: "bad-origin"})
-    assert values(broker, orders)[1:] == [f"{orders}-retry-0".encode(), f"{orders}-again".encode(), b"second-chance"]
-    (warning,) = [line for line in result.stderr.decode().splitlines() if "retry topics" in line]
-    assert warning.startswith(f"Some records have {orders} as their first origin, and {orders}-again as their last.")
-    result = calls.kcli(f"dead-letters replay {dlq} --overwrite -b {broker.bootstrap}".split(), b"", tmp_path)
-    assert (result.returncode, values(broker, orders)[4:]) == (0, [b"invoices", f"{orders}-invoiced".encode()])
+    assert reasons(kcli(f"dead-letters replay {dlq}", exit_code=1)) == dict.fromkeys((0, 1, 2), "bad-origin")
+    assert values(broker, orders)[1:] == [b"serialized again", b"order"]
+    kcli(f"dead-letters replay {dlq} --overwrite")
+    assert values(broker, orders)[3:] == [b"order", b"invoice", b"deleted"]
