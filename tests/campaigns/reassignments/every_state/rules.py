@@ -52,13 +52,27 @@ def check_states(controller, brokers, states):
 
 def _check_decision(case, decision):
     if not case.live_isr:
-        assert decision.is_sent, f"the partition is offline, but the guard rejects {case}"
+        assert decision.is_sent != _abandons_last_isr(case), f"the partition is offline, and the guard misjudges {case}"
     elif decision.is_sent:
         assert _keeps_live_replica(case, decision.fenced_first), f"all live in-sync replicas are deleted by {case}"
         assert not _shrinks_onto_crashed(case, decision.fenced_first), f"the guard does not wait before {case}"
-    else:
+    elif not _may_abandon_leader(case):
         is_rejected_by_kafka = case.controller.request(case.state, case.target) == [case.state]
         assert is_rejected_by_kafka or not _keeps_live_replica(case, NOBODY), f"the guard needlessly rejects {case}"
+
+
+def _abandons_last_isr(case):
+    """Whether the request would at once leave an offline partition without any replica of its last ISR."""
+    state = case.state
+    is_immediate = case.target == CANCEL or isinstance(case.controller, ZooKeeper)
+    return state.is_moving and is_immediate and state.isr <= state.adding - case.target
+
+
+def _may_abandon_leader(case):
+    """Whether a new replica has to lead, and ZooKeeper's controller may delete it for a target that is not in sync."""
+    state = case.state
+    is_abandoned = case.live_isr <= state.adding and state.online_isr & state.adding - case.target
+    return isinstance(case.controller, ZooKeeper) and is_abandoned and not case.target <= case.live_isr
 
 
 def _keeps_live_replica(case, fenced_first):

@@ -36,12 +36,16 @@ def test_quorum_is_predicted_to_survive_only_with_a_majority_of_working_voters(s
 
 
 def test_voter_counts_as_alive_only_after_its_last_fetch_time_advances_twice():
-    quorums = [quorum_with(times) for times in ([5, 5, 5, 5], [6, 6, 6, 5], [7, 7, 6, 5])]
+    quorums = [quorum_with(times) for times in ([500] * 4, [600, 600, 600, 500], [700, 700, 600, 500])]
     assert [silent_voters(quorums[:count]) for count in (1, 2, 3)] == [{1, 2, 3}, {1, 2, 3}, {2, 3}]
 
 
+def test_slightly_different_times_of_one_fetch_do_not_show_a_live_voter():
+    assert silent_voters([quorum_with([NOW_MS, NOW_MS + jitter_ms]) for jitter_ms in (0, 1, -1, 20)]) == {1}
+
+
 def test_quorum_leader_that_dies_between_polls_is_reported_silent():
-    quorums = [quorum_with([5, 5, 5]), quorum_with([-1, 6, 6], leader=1), quorum_with([-1, 7, 7], leader=1)]
+    quorums = [quorum_with([500] * 3), quorum_with([-1, 600, 600], leader=1), quorum_with([-1, 700, 700], leader=1)]
     assert silent_voters(quorums) == {0}
 
 

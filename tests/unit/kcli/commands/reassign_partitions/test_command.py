@@ -9,6 +9,7 @@ from typing import Any
 import jsonschema
 import pytest
 
+from kcli.client.model.nodes import QuorumReplica
 from kcli.errors import BrokerError, Unreachable
 from kcli.reassignments.runs.decisions.cancellations import STILL_RUNNING
 from kcli_protocol.errors import ErrorCode
@@ -191,6 +192,7 @@ def test_cancel_with_bootstrap_controller_clears_the_throttles_on_all_brokers(wo
         json.dumps({"partitions": [{"topic": "orders", "partition": 0, "replicas": [1, 3]}]})
     )
     run_json(f"--execute {PLAN_OPTION} --throttle 1000", world, tmp_path)
+    world.voters += [QuorumReplica(broker, "", 0, 1, 1) for broker in world.brokers]
     cluster = world.describe_cluster()
     quorum = cluster._replace(controller=100, brokers=(cluster.brokers[0]._replace(id=100),))
     with monkeypatch.context() as patch:
