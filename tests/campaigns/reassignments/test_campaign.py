@@ -46,12 +46,6 @@ def test_a_broker_stays_demoted_when_another_demotion_has_to_hand_it_leaders(tmp
     assert maintenance.demoted == {0, 2}
 
 
-def test_a_demotion_elects_again_after_a_failover_has_undone_its_election(tmp_path):
-    maintenance = Maintenance(913, tmp_path, fences_at_once=True)
-    maintenance.play()
-    assert maintenance.counts["demote with exit code 0"]
-
-
 @pytest.mark.parametrize("seed", [257, 277])
 @pytest.mark.long
 def test_a_batch_that_is_due_just_after_a_crash_waits_for_the_fencing(seed, tmp_path):

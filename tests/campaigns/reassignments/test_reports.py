@@ -168,6 +168,56 @@ def test_a_plan_that_is_moving_or_complete_is_previewed_without_a_wait(target, l
     assert story.cluster.now_s == start_s
 
 
+@pytest.fixture
+def unnoticed_by_broker_0(story, ann):
+    """Move a-0 from (0, 1) to (2, 1). Commands read the metadata of broker 0, which has not even seen the start."""
+    story.topic("a", (0, 1))
+    story.topic("b", (0, 1))
+    story.cluster.freeze_metadata(0)
+    ann("execute PLAN", a=[(2, 1)])
+    story.play(10)
+
+
+@pytest.mark.parametrize("line", ["execute PLAN", f"apply PLAN {APPLY}", f"rollback {APPLY}"])
+def test_a_command_is_rejected_while_another_broker_knows_newer_replicas(story, ann, unnoticed_by_broker_0, line):
+    assert "or connect to broker 1." in ann(line, a=[(0, 1)], exit_code=1)[1]
+    assert story.replicas("a") == [(2, 1)]
+    story.cluster.stale_metadata.clear()
+    ann(line, a=[(0, 1)])
+    story.play(10)
+    assert story.replicas("a") == [(0, 1)]
+
+
+def test_outdated_metadata_blocks_neither_another_partition_nor_force(story, ann, unnoticed_by_broker_0):
+    ann("execute PLAN", b=[(1, 0)])
+    ann("execute PLAN --force", a=[(1, 2)])
+    assert story.replicas("a") + story.replicas("b") == [(1, 2), (1, 0)]
+
+
+@pytest.mark.parametrize("problem", ["lags", "lags behind a recreation", "is unreachable"])
+def test_another_broker_blocks_no_plan_if_it_knows_nothing_newer(story, ann, problem):
+    story.topic("a", (0,))
+    ann(f"apply PLAN {APPLY}", a=[(2,)])
+    story.cluster.freeze_metadata(1)
+    if problem == "lags behind a recreation":
+        story.cluster.delete_topic("a")
+        story.topic("a", (3,))
+    else:
+        ann(f"apply PLAN {APPLY}", a=[(3,)])
+    story.cluster.unreachable |= {1} if problem == "is unreachable" else set()
+    ann(f"apply PLAN {APPLY}", a=[(0,)])
+    assert story.replicas("a") == [(0,)]
+
+
+def test_a_rollback_after_a_colleagues_move_advises_force(story, ann, bob):
+    story.topic("a", (0,))
+    ann(f"apply PLAN {APPLY}", a=[(1,)])
+    bob(f"apply PLAN {APPLY}", a=[(2,)])
+    assert ann(f"rollback {APPLY}", exit_code=1)[1].endswith("roll back anyway, add --force.\n")
+    ann(f"rollback {APPLY} --force")
+    assert story.replicas("a") == [(0,)]
+
+
 # -- cancel and history
 
 
@@ -289,6 +339,27 @@ def test_a_rejected_election_fails_the_command_and_its_advice_elects_the_leader(
     assert all(partition.leader == partition.replicas[0] for partition in story.cluster.topics["a"])
 
 
+def test_a_repeated_balance_repeats_its_rejected_elections(story, ann, reject_elections):
+    story.topic("a", *[(0, 1)] * 4, megabytes=1)
+    interfere = story.ann.admin.interfere
+    reject_elections(ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE)
+    for _ in range(2):
+        assert "The leader was not changed" in ann(f"balance {APPLY}", exit_code=1)[1]
+    story.ann.admin.interfere = interfere
+    ann(f"balance {APPLY}")
+    assert all(partition.leader == partition.replicas[0] for partition in story.cluster.topics["a"])
+
+
+@pytest.mark.parametrize("is_in_sync", [False, True])
+def test_balance_needs_neither_elections_nor_a_preferred_replica_in_sync(story, ann, reject_elections, is_in_sync):
+    story.topic("a", (0, 1), (1, 2), (2, 3), (3, 0))
+    story.cluster.kill_broker(1)
+    story.cluster.start_broker(1, has_lost_logs=not is_in_sync)
+    reject_elections(ErrorCode.POLICY_VIOLATION)
+    _, errors = ann(f"balance --by replicas {APPLY}")
+    assert ("The leaders of a-1 were not changed" in errors) == is_in_sync
+
+
 @pytest.mark.parametrize(
     ("line", "code"),
     [
@@ -401,7 +472,7 @@ def test_the_rollback_of_a_stopped_plan_does_not_get_the_throttle_of_a_later_mov
     assert ann.data(f"rollback {APPLY}")["throttle"] == 1 * MB
 
 
-def test_a_resumed_run_raises_its_own_rate_beside_a_run_that_has_kept_it(story):
+def test_a_resumed_run_keeps_its_earlier_rate_for_another_move_and_says_how_to_raise_it(story, ann):
     for topic in "ab":
         story.topic(topic, (0,), megabytes=20, write_rate=2 * MB)
     story.ann.apply(plan(a=[(1,)]), options(1))
@@ -411,22 +482,49 @@ def test_a_resumed_run_raises_its_own_rate_beside_a_run_that_has_kept_it(story):
     assert story.configs()["1"][FOLLOWER_RATE] == str(1 * MB)
     story.ann.interrupt()
     story.ann.apply(plan(a=[(1,)]), options(50))
+    story.play(3, story.ann, story.bob)
+    assert story.configs()["1"][FOLLOWER_RATE] == str(1 * MB)
+    assert any(line.endswith(f"kcli reassign throttle {50 * MB}") for line in story.ann.output)
+    ann(f"throttle {50 * MB}")
     story.play(10, story.ann, story.bob)
     assert story.replicas("a") == story.replicas("b") == [(1,)]
 
 
-@pytest.mark.parametrize(("command", "entry_index"), [("rollback", 0), ("apply", 1)])
-def test_a_demotion_can_be_ended_again_after_its_end_was_rolled_back(story, ann, command, entry_index):
+def test_apply_raises_the_rate_of_its_own_plan_beside_a_slow_move_on_other_brokers(story, ann, bob):
+    story.topic("a", (0,))
+    story.topic("b", (2,))
+    bob("execute PLAN --throttle 1000", a=[(1,)])
+    ann("execute PLAN --throttle 1000 --additional", b=[(3,)])
+    assert "reassign throttle" not in ann(f"apply PLAN --throttle 50MB {APPLY}", b=[(3,)])[1]
+    assert story.configs()["1"][FOLLOWER_RATE] == "1000"
+
+
+@pytest.mark.parametrize("line", ["rollback", "demote 1 --end"])
+def test_the_end_of_a_demotion_is_not_rolled_back_but_the_broker_can_be_demoted_again(story, ann, line):
     replicas = [(0, 1), (1, 0)] * 2
     story.topic("a", *replicas, megabytes=1)
-    for line in ("demote 1", "demote 1 --end", "rollback"):
-        ann(f"{line} --yes")
-    ann(f"{command} {ann.data('history')['entries'][entry_index]['id']} --yes")
+    ann("demote 1 --yes")
+    ann("demote 1 --end --yes")
+    assert "kcli reassign demote 1 --execute" in ann("rollback --yes", exit_code=1)[1]
+    assert story.replicas("a") == replicas
+    ann("demote 1 --execute --yes")
+    ann("balance --leaders-only --yes")
+    assert story.replicas("a") == [(0, 1)] * 4
+    ann(f"{line} --yes")
     assert story.replicas("a") == replicas
     story.cluster.delete_topic("a")
     story.topic("b", *[(0, 1)] * 4, megabytes=1)
     ann("balance --leaders-only --yes")
     assert (1, 0) in story.replicas("b")
+
+
+@pytest.mark.parametrize("line", ["unthrottle --leftovers", "stop --yes", f"rollback {APPLY}"])
+def test_a_command_lists_the_permanent_rates_that_it_restores(story, ann, line):
+    story.topic("a", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "77777777"
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(10)
+    assert f"  {FOLLOWER_RATE}=77777777 on broker 1" in ann(line)[1].splitlines()
 
 
 # -- previews

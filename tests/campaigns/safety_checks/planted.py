@@ -628,6 +628,7 @@ DISK_TESTS = "tests/campaigns/reassignments/test_disks.py"
 THROTTLE_TESTS = "tests/campaigns/reassignments/test_throttles.py"
 RUN_TESTS = "tests/campaigns/reassignments/test_runs.py"
 FENCING_TESTS = "tests/campaigns/reassignments/test_fencing.py"
+REPORT_TESTS = "tests/campaigns/reassignments/test_reports.py"
 MOVING = (
     GuardBug(
         name="an-unsafe-plan-is-started",
@@ -804,6 +805,30 @@ MOVING = (
         new="CLOCK_JITTER_MS = 0",
         harm="a killed broker counts as running",
         tests=(OUTAGE_TESTS,),
+    ),
+    GuardBug(
+        name="outdated-replicas-are-trusted",
+        file="kcli/reassignments/runs/ended_moves.py",
+        old="return is_later and ",
+        new="return False and ",
+        harm="a rollback through a lagging broker does nothing, and succeeds",
+        tests=(f"{REPORT_TESTS}::test_a_command_is_rejected_while_another_broker_knows_newer_replicas",),
+    ),
+    GuardBug(
+        name="a-resumed-run-raises-a-shared-rate",
+        file="kcli/reassignments/throttles/throttle_claims.py",
+        old="key in others.of_moves and not was_set_by_run",
+        new="False",
+        harm="apply raises the throttle of another plan",
+        tests=(f"{REPORT_TESTS}::test_a_resumed_run_keeps_its_earlier_rate_for_another_move_and_says_how_to_raise_it",),
+    ),
+    GuardBug(
+        name="the-first-election-is-trusted",
+        file="kcli/reassignments/runs/goal_check.py",
+        old="elected.items() - self._seen_elections.items()",
+        new="elected.items()",
+        harm="demote succeeds, although a failover has made its broker a leader again",
+        tests=(f"{FENCING_TESTS}::test_a_demotion_elects_again_after_a_failover_has_undone_its_election",),
     ),
     GuardBug(
         name="a-listed-observer-counts-as-running",

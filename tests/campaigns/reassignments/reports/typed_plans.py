@@ -15,7 +15,6 @@ from tests.campaigns.reassignments.clock import ModelClock
 from tests.campaigns.reassignments.cluster import Disk, ModelCluster, ModelPartition
 from tests.campaigns.reassignments.layouts import MB
 from tests.campaigns.reassignments.reports import dry_runs, statements
-from tests.campaigns.reassignments.reports.known_faults import KnownFault
 from tests.campaigns.reassignments.reports.steps import Result, Snapshot, Step
 from tests.campaigns.reassignments.stories import options, write_plan
 from tests.support.fake_admin.world import run
@@ -75,6 +74,7 @@ class TypedPlans:
         self._rng = rng = Random(seed)
         self._cluster = _build_cluster(rng)
         self._admin = RecordingAdmin(self._cluster)
+        self._admin.reports_epochs = True
         self._machines = [Machine(home / name) for name in ("ann", "bob")[: rng.choice([1, 1, 2])]]
         self._rates = rng.choice(
             [[SUFFICIENT_RATE], [LOW_RATE], [LOW_RATE, SUFFICIENT_RATE], [LOW_RATE, SUFFICIENT_RATE]]
@@ -204,18 +204,17 @@ class TypedPlans:
         return operators
 
     def _check_blocked_runs(self, operators):
-        """A run keeps another job's low rate if it is in use, or has replaced its own. Its advice must then help."""
+        """A run keeps a low rate that another move uses, or that has replaced its own. Its advice must then help."""
         failure = "a run does not end, although all ask for a sufficient rate"
         for operator in operators:
             throttle = operator.run.state.throttle
             own_rates = {claim.value for key, claim in throttle.claims.items() if key.name in map(str, throttle.lower)}
-            assert str(LOW_RATE) not in own_rates, failure
             was_lowered_since = str(SUFFICIENT_RATE) in own_rates
             assert len(operators) > 1 or was_lowered_since, failure
             assert any(line.endswith(f"kcli reassign throttle {SUFFICIENT_RATE}") for line in operator.output), failure
         self._run(operators[0], "throttle", str(SUFFICIENT_RATE))
         assert not self._unfinished_after_waiting(operators), "a run does not end after the command that it suggests"
-        self.counts[f"known: {KnownFault.RATE_OF_ANOTHER_JOB.value}"] += 1
+        self.counts["runs that keep the low rate of another job"] += 1
 
     # -- time and failures
 
