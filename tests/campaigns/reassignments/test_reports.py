@@ -9,7 +9,7 @@ from kcli.client.model.moves import TargetReplicas
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.clock import ModelClock
-from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, Disk
+from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, Disk
 from tests.campaigns.reassignments.stories import MAX_SECONDS, MB, options, plan, write_plan
 from tests.support.fake_admin.world import run
 
@@ -89,6 +89,14 @@ def test_status_counts_a_finished_partition_although_the_metadata_lags(story, an
     story.cluster.finish_copy(story.cluster.partition(("a", 0)), 1)
     progress = ann.data("status")["progress"]
     assert (progress["partitionsDone"], progress["partitions"]) == (1, 2)
+
+
+def test_status_does_not_count_a_partition_with_an_extra_replica_as_done(story, ann, bob):
+    story.topic("a", (0,), (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,), (1,)])
+    bob("execute PLAN --additional", a=[(2,)])
+    bob("cancel PLAN --preserve-throttles", a=[(2,)])
+    assert ({*story.replicas("a")[0]}, ann.data("status")["progress"]["partitionsDone"]) == ({0, 1}, 0)
 
 
 # -- a move that has just ended
@@ -527,7 +535,84 @@ def test_a_command_lists_the_permanent_rates_that_it_restores(story, ann, line):
     assert f"  {FOLLOWER_RATE}=77777777 on broker 1" in ann(line)[1].splitlines()
 
 
+# -- permanent rates
+
+
+@pytest.fixture
+def permanent(story):
+    """Give brokers 1 and 3 permanent rates, and return all configs."""
+    story.topic("a", (0,), (0,))
+    story.cluster.configs["topic", "a"][FOLLOWERS] = "*"
+    for broker in "13":
+        story.cluster.configs["broker", broker][FOLLOWER_RATE] = "77777777"
+    return story.configs()
+
+
+@pytest.mark.parametrize("line", ["verify PLAN --wait", "cancel PLAN", "cancel PLAN --bootstrap-controller c:9093"])
+def test_verify_and_cancel_restore_only_what_the_plan_has_changed(story, ann, permanent, line):
+    ann("execute PLAN --throttle 5MB", a=[(1,)])
+    output, errors = ann(line, a=[(1,)])
+    assert "Clearing broker-level throttles on brokers 0,1\n" in output
+    assert f"  {FOLLOWER_RATE}=77777777 on broker 1" in errors.splitlines()
+    assert story.configs() == permanent
+    assert "Would clear" not in "".join(ann(f"{line} --dry-run", a=[(1,)]))
+    output, _ = ann(line, a=[(1,)])
+    assert ("Clearing" in output, output[-1], story.configs()) == (False, "\n", permanent)
+
+
+def test_a_plan_that_is_cancelled_in_parts_keeps_permanent_rates(story, ann, permanent):
+    ann("execute PLAN --throttle 5MB", a=[(1,), (2,)])
+    ann("cancel PLAN", a=[(1,)])
+    assert story.configs()["2"][FOLLOWER_RATE] == str(5 * MB)
+    ann("cancel PLAN", a=[None, (2,)])
+    assert story.configs() == permanent
+
+
+def test_cancel_leaves_the_permanent_rate_of_a_dead_broker_to_the_command_that_it_suggests(story, ann, permanent):
+    ann("execute PLAN --throttle 5MB", a=[(1,)])
+    story.cluster.kill_broker(1)
+    assert "kcli reassign unthrottle --leftovers" in ann("cancel PLAN", a=[(1,)])[1]
+    story.cluster.start_broker(1)
+    ann("unthrottle --leftovers")
+    assert story.configs() == permanent
+
+
+@pytest.mark.parametrize("option", ["", "--throttle 1MB"])
+def test_verify_clears_a_rate_that_a_colleague_has_set_for_the_plan(story, ann, bob, option):
+    story.topic("a", (0,))
+    ann(f"execute PLAN {option}", a=[(1,)])
+    bob("throttle 50MB")
+    ann("verify PLAN --wait", a=[(1,)])
+    assert story.configs() == {}
+
+
+@pytest.mark.parametrize("line", ["verify PLAN", "--verify --reassignment-json-file PLAN"])
+def test_kafkas_form_and_the_plan_of_another_machine_clear_all_rates(story, ann, bob, permanent, line):
+    (ann if line.startswith("--") else bob)("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(10)
+    ann(line, a=[(1,)])
+    assert story.configs() == {}
+
+
 # -- previews
+
+
+def test_the_dry_run_of_a_rollback_lists_no_throttle_that_stays(story, ann, bob):
+    story.topic("a", (0,))
+    story.topic("b", (0,))
+    story.cluster.configs["broker", "1"] |= dict.fromkeys((LEADER_RATE, FOLLOWER_RATE), "1000")
+    ann("execute PLAN --throttle 1000", a=[(1, 3)])
+    bob("execute PLAN --throttle 1000 --additional", b=[(2,)])
+    releases = [change for change in ann.data("rollback --dry-run")["wouldChange"] if "throttle" in change]
+    assert releases == ["clear the throttle of broker 3", "clear the throttle of topic a"]
+    ann(f"rollback {APPLY}")
+    assert story.configs().keys() == {"0", "1", "2", "b"}
+
+
+@pytest.mark.parametrize("line", ["stop", "cancel PLAN"])
+def test_the_dry_run_of_an_unthrottled_cancellation_clears_nothing(story, ann, permanent, line):
+    ann("execute PLAN", a=[(1,)])
+    assert ann.data(f"{line} --dry-run", a=[(1,)])["wouldChange"] == ["cancel the move of a-0"]
 
 
 @pytest.mark.parametrize(
@@ -550,7 +635,7 @@ def test_a_command_lists_the_permanent_rates_that_it_restores(story, ann, line):
         (
             "cancel PLAN --bootstrap-controller c:9093",
             [
-                f"Would clear any throttles on brokers 2,3 and topic a. {UNSEEN_COPIES}",
+                f"Would clear any throttles on topic a. {UNSEEN_COPIES}",
                 "Would keep the throttles on brokers 0,1 while other copies use them.",
             ],
         ),
@@ -610,13 +695,13 @@ def test_a_dry_run_says_that_it_could_not_read_the_throttles(story, ann):
     assert ann("stop --dry-run")[1].startswith("It is unknown which throttles would be cleared: ")
 
 
-def test_the_dry_run_of_an_idle_stop_names_leftover_throttles_only_on_standard_error(story, ann):
+def test_the_dry_run_of_an_idle_stop_names_leftover_throttles(story, ann):
     story.topic("a", (0,))
     ann("execute PLAN --throttle 50MB", a=[(1,)])
     story.play(10)
     output, errors = ann("stop --dry-run --json")
     assert (json.loads(output)["wouldChange"], errors) == (
-        [],
+        ["clear the throttles"],
         "Would clear the throttles on brokers 0,1 and topic a.\n",
     )
     ann("stop --yes")

@@ -689,8 +689,8 @@ MOVING = (
     GuardBug(
         name="standing-rates-are-deleted",
         file="kcli/reassignments/throttles/throttle_claims.py",
-        old="return _config_change(key, claim.original) if value != claim.original",
-        new="return _config_change(key, None) if value != claim.original",
+        old="return config_change(key, claim.original) if value != claim.original",
+        new="return config_change(key, None) if value != claim.original",
         harm="a run deletes the operator's own throttle",
         tests=(THROTTLE_TESTS,),
     ),
@@ -829,6 +829,14 @@ MOVING = (
         new="elected.items()",
         harm="demote succeeds, although a failover has made its broker a leader again",
         tests=(f"{FENCING_TESTS}::test_a_demotion_elects_again_after_a_failover_has_undone_its_election",),
+    ),
+    GuardBug(
+        name="verify-ignores-the-journal",
+        file="kcli/commands/reassign_partitions/plan_throttles.py",
+        old="if keeps_used and (entries := ",
+        new="if False and (entries := ",
+        harm="verify and cancel delete permanent rates",
+        tests=(f"{REPORT_TESTS}::test_verify_and_cancel_restore_only_what_the_plan_has_changed",),
     ),
     GuardBug(
         name="a-listed-observer-counts-as-running",

@@ -169,11 +169,8 @@ class TypedPlans:
         statements.check_result(step)
         statements.check_history(step, previous_entries, machine.entries)
         dry_runs.check_moves(step)
-        faults = {
-            *statements.check_status(self._run(machine, "status", "--json").data, machine.entries, step.after),
-            *dry_runs.check_configs(step),
-        }
-        self.counts.update(f"known: {fault.value}" for fault in faults)
+        statements.check_status(self._run(machine, "status", "--json").data, machine.entries, step.after)
+        dry_runs.check_configs(step)
 
     # -- the end
 
