@@ -210,3 +210,13 @@ async def test_a_search_names_the_offsets_that_it_skips_because_the_groups_offse
     )
     run = await cluster.consume({"auto.offset.reset": reset}, "t", until_end=True, filter=EVERY_RECORD)
     assert run.summary == summary
+
+
+@manners
+async def test_a_member_that_has_waited_for_a_topic_prints_its_first_records_but_no_old_ones(manner):
+    cluster = await Cluster().start()
+    member = asyncio.ensure_future(cluster.consume(manner | {"auto.offset.reset": "latest"}, "new", "t"))
+    await after(2.2, cluster.topics.create("new", 2))
+    for partition in (0, 1):
+        await cluster.topics.append(TopicPartition("new", partition), 5)
+    assert sorted((await member).lines) == sorted(cluster.log("new", 0) + cluster.log("new", 1))
