@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 from pathlib import Path
 
 import jsonschema
@@ -9,6 +10,7 @@ import pytest
 
 from kcli import cli
 from kcli.command_line import kafka_scripts
+from kcli.commands.tools import JAVA_CLASSES
 from tests.support.fake_admin.world import run
 
 ROOT = Path(__file__).parents[4]
@@ -68,3 +70,14 @@ def test_every_script_and_class_has_a_command_or_an_explanation(tmp_path: Path) 
     for name in kafka_scripts.FILES:
         out, err, _ = run([name, "--help"], None, tmp_path)
         assert "has no command" not in out + err, name
+
+
+@pytest.mark.parametrize("options", [[], ["--no-suffix"]])
+def test_a_console_or_benchmark_has_its_script_and_its_class_in_the_command_line(options, tmp_path: Path) -> None:
+    run(["tools", "install", ".", *options], None, tmp_path)
+    for command, java_class in JAVA_CLASSES.items():
+        script = f"kafka-{command}{'' if options else '.sh'}"
+        _, _, *words, _ = shlex.split((tmp_path / script).read_text().splitlines()[-1])
+        assert {script, java_class} <= {*words}
+        for arguments in ([], ["--help"], ["--version"], ["--wrong"]):
+            assert run([*words, *arguments], None, tmp_path) == run([script, *arguments], None, tmp_path)
