@@ -1135,4 +1135,23 @@ RECORD_FORMATS = (
     ),
 )
 
-BUGS = (*PINNED_CLUSTER, *PROTECTION, *RECORD_FORMATS, *KEEPING_DATA, *PLANNING, *MOVING, *CHANGES)
+READING = (
+    GuardBug(
+        name="a-filter-passes-a-hidden-schema",
+        file="kcli/records/serialization/schema_cache.py",
+        old="else UnknownSchemaId(reason)",
+        new="else Undecodable(reason)",
+        harm="a filtered copy or group moves past the matches whose schema the registry hides",
+        tests=("tests/unit/kcli/records/test_search.py",),
+    ),
+    GuardBug(
+        name="an-offset-reaches-a-recreated-topic",
+        file="kcli/client/consumer/group/effect_runner.py",
+        old="or ids.get(partition.topic, origin.topic_id) != origin.topic_id",
+        new="",
+        harm="before Kafka 4.2, a group skips the first records of a recreated topic",
+        tests=("tests/sim/test_committed_epochs.py::test_the_offset_of_a_deleted_topic_does_not_reach_its_successor",),
+    ),
+)
+
+BUGS = (*PINNED_CLUSTER, *PROTECTION, *RECORD_FORMATS, *KEEPING_DATA, *READING, *PLANNING, *MOVING, *CHANGES)
