@@ -46,7 +46,11 @@ def test_kclis_own_name_also_prints_the_latency_from_the_schedule(merged_output)
 )
 def test_a_failure_precedes_the_totals(merged_output, line, totals):
     lines, exit_code = merged_output(f"{line} --min-rate 1TB/s")
-    assert (any("below --min-rate" in line for line in lines), lines[-1].startswith(totals), exit_code) == (True, True, 2)
+    assert (any("below --min-rate" in line for line in lines), lines[-1].startswith(totals), exit_code) == (
+        True,
+        True,
+        2,
+    )
 
 
 def test_a_consumer_whose_topic_runs_out_ends_with_its_row(merged_output):
