@@ -35,7 +35,7 @@ class OffsetCheckpoints:
         self._after_job: list[Callable[[], None]] = []
 
     def read(self, name: str) -> dict[PartitionName, int]:
-        """Read a checkpoint file. Return {} if it is missing or corrupt, which can only cause extra recovery."""
+        """Read a checkpoint file. Return {} if it is missing or corrupt; `has` tells that from an empty file."""
         path = f"{self._directory}/{name}"
         try:
             data = self._disk.read(path)

@@ -123,19 +123,22 @@ def test_no_crash_reopens_a_transaction_whose_marker_compaction_removes() -> Non
         assert (node.log.lso(node.log.leo), node.keys()) == (8, "abcdef")
 
 
-def test_the_gaps_of_compaction_are_accepted_after_the_recovery_points_were_lost() -> None:
+@pytest.mark.parametrize("loses_cleaned_offsets", [False, True])
+def test_the_gaps_of_compaction_are_accepted_after_the_recovery_points_were_lost(loses_cleaned_offsets: bool) -> None:
     node = CompactingNode()
     node.write("ax", "bx", "cx")
     node.compact()
     node.dirs.reconfigure(node.log, DELETE)
     node.disk.remove(RECOVERY_POINTS)
+    if loses_cleaned_offsets:
+        node.disk.remove(f"{ONE}/{checkpoint_formats.CLEANED}")
     for _ in range(2):
         node.restart(DELETE)
         assert node.keys() == "abcx"
 
 
-@pytest.mark.parametrize("loses_recovery_points", [False, True])
-def test_a_real_gap_does_not_pass_for_the_compaction_of_removed_records(loses_recovery_points: bool) -> None:
+@pytest.mark.parametrize(("loses_recovery_points", "keys"), [(False, "d"), (True, "df")])
+def test_a_real_gap_passes_for_compaction_only_without_recovery_points(loses_recovery_points: bool, keys: str) -> None:
     node = CompactingNode()
     node.write("ax", "bx", "cx")
     node.compact()
@@ -149,7 +152,14 @@ def test_a_real_gap_does_not_pass_for_the_compaction_of_removed_records(loses_re
     if loses_recovery_points:
         node.disk.remove(RECOVERY_POINTS)
     node.restart(DELETE)
-    assert node.keys() == "d"
+    assert node.keys() == keys
+
+
+def test_no_power_cut_after_the_first_start_loses_the_file_of_the_recovery_points() -> None:
+    node = CompactingNode()
+    node.disk.remove(RECOVERY_POINTS)
+    node.restart(DELETE)
+    assert node.disk.crashed(Random(0), Temper.LOSE).exists(RECOVERY_POINTS)
 
 
 def test_many_logs_share_one_checkpoint_before_compaction_and_one_when_it_is_turned_off() -> None:

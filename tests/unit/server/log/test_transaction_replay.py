@@ -119,10 +119,10 @@ def test_a_corrupt_transaction_index_is_rebuilt_at_startup(corrupt: Callable[[by
     assert disk.read(FIRST_TXN_INDEX) == intact
 
 
-def test_a_zeroed_entry_within_a_transaction_index_does_not_hide_the_later_ones() -> None:
+def test_a_zeroed_entry_within_a_transaction_index_hides_no_transaction() -> None:
     disk = log_with_four_aborts()
     disk.open(FIRST_TXN_INDEX).pwritev([ZEROED_ENTRY], len(ZEROED_ENTRY))
-    assert [txn.first_offset for txn in restarted(disk).aborted_transactions(0, 8)][-2:] == [4, 6]
+    assert [txn.first_offset for txn in restarted(disk).aborted_transactions(0, 8)] == [0, 2, 4, 6]
 
 
 def test_a_zeroed_index_of_a_segment_without_markers_is_rebuilt_only_once(caplog: pytest.LogCaptureFixture) -> None:
