@@ -19,7 +19,7 @@ from typing import Any
 
 from kcli.commands.hosts.ssh.remote import processes
 from kcli.commands.hosts.ssh.remote.cluster_home import forget_home, note_home
-from kcli.commands.hosts.ssh.remote.files import locked, mount_point, read_text
+from kcli.commands.hosts.ssh.remote.files import locked, make_parents, mount_point, read_text
 from kcli.commands.hosts.ssh.remote.messages import Rejection, Request, Response
 from kcli.commands.hosts.ssh.remote.processes import has_ended, send_signal, wait_for
 
@@ -48,8 +48,13 @@ def query(request: Request) -> Response:
 
 
 def call(request: Request) -> Response:
-    """Like `query`, but for a command that changes the host: it waits for the changes of other sessions."""
+    """Like `query`, but for a command that changes the host: it waits for the changes of other sessions.
+
+    creates  the directories that the command creates, whose parents must be open to the nodes' user
+    """
     with locked(request["home"]):
+        for directory in request.get("creates", ()):
+            make_parents(directory)
         return query(request)
 
 

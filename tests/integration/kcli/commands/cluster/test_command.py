@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shlex
 import shutil
 import signal
 import socket
@@ -256,17 +255,22 @@ def test_configs_and_ports_can_be_changed_only_while_the_cluster_is_down(user: U
 
 @pytest.mark.long
 @pytest.mark.parametrize("security", [(), ("--secure",)], ids=["plain", "secure"])
-def test_up_warns_once_of_a_min_isr_that_has_no_effect(user: User, security: tuple[str, ...]) -> None:
+def test_only_a_new_min_isr_replaces_the_dynamic_default(user: User, security: tuple[str, ...]) -> None:
+    def change(old: int, new: int) -> tuple[str, int]:
+        return f"Changed the cluster's dynamic default of min.insync.replicas from {old} to {new}.\n", 0
+
     assert user("up", "--port", str(user.port), "--config", "min.insync.replicas=1", *security)[1:] == ("", 0)
     user("down")
-    _, err, code = user("up", "--config", "min.insync.replicas=2")
-    warning, advice = err.splitlines()
-    assert warning == "Warning: min.insync.replicas=2 has no effect, because the cluster's dynamic default is 1."
-    assert (code, user("up", "--config", "min.insync.replicas=2")[1:]) == (0, ("", 0))
-    words = shlex.split(advice.removeprefix("To change that: kcli "))
-    assert user.calls.kcli(words, b"", user.directory).returncode == 0
+    assert user("up", "--config", "min.insync.replicas=2")[1:] == change(1, 2)
+    credentials = ("--command-config", f"{user.default}/admin.properties") if security else ()
+    words = ["configs", "--alter", "--broker-defaults", "--add-config", "min.insync.replicas=4", "--yes", *credentials]
+    assert user.calls.kcli([*words, "-b", f"localhost:{user.port}"], b"", user.directory).returncode == 0
     user("down")
-    assert user("up", "--config", "min.insync.replicas=3")[1].splitlines()[0].endswith("dynamic default is 2.")
+    assert user("up", "--config", "min.insync.replicas=2")[1:] == ("", 0)
+    user("down")
+    with socket.create_server(("127.0.0.1", user.port)):
+        assert user("up", "--config", "min.insync.replicas=3")[2] == 1
+    assert user("up")[1:] == change(4, 3)
 
 
 def test_two_clusters_can_run_at_the_same_time(user: User, tmp_path: Path) -> None:

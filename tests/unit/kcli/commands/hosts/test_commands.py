@@ -10,11 +10,6 @@ from kcli.errors import Failure
 from kcli_protocol.errors import ErrorCode
 from tests.support.machines.memory_hosts import PROPERTIES, MemoryHosts
 
-MIN_ISR_WARNING = (
-    "! Warning: min.insync.replicas=2 has no effect, because the cluster's dynamic default is 1.\n"
-    "! To change that: kcli configs --alter --broker-defaults --add-config min.insync.replicas=2 "
-    "--bootstrap-server host1:9092,host2:9092,host3:9092,host4:9092"
-)
 DRAIN_FIRST = "! host4 holds replicas of 1 partitions.\n! First: kcli hosts drain host4\nexit 1"
 
 
@@ -55,14 +50,31 @@ def test_a_program_that_fails_is_not_rolled_out(hosts):
     assert hosts("up --yes") == "! java: not found\nexit 1"
 
 
-def test_only_the_run_that_sets_min_isr_warns_of_a_dynamic_default(hosts):
+def test_only_the_run_that_changes_min_isr_changes_the_dynamic_default(hosts):
     hosts.script("set '' min.insync.replicas=1")
     hosts.edit("settings: {}", "settings: {min.insync.replicas: 2}")
-    assert hosts("up --yes").endswith(f"host4:9092\n{MIN_ISR_WARNING}")
+    assert "! Changed the cluster's dynamic default of min.insync.replicas from 1 to 2." in hosts("up --yes")
+    assert hosts.world.configs[""] == {"min.insync.replicas": "2"}
+    hosts.script("set '' min.insync.replicas=3")
     assert "!" not in hosts("up --yes")
     hosts.edit("{min.insync.replicas: 2}", "{}")
     assert "!" not in hosts("up --yes")
-    assert hosts.world.configs[""] == {"min.insync.replicas": "1"}
+    assert hosts.world.configs[""] == {"min.insync.replicas": "3"}
+
+
+def test_the_min_isr_of_one_host_does_not_change_the_dynamic_default(hosts):
+    hosts.script("set '' min.insync.replicas=2")
+    hosts.edit("{id: 4}", "{id: 4, settings: {min.insync.replicas: 1}}")
+    assert "! Warning: min.insync.replicas=1 has no effect: only some brokers have it" in hosts("up --yes")
+    assert hosts.world.configs[""] == {"min.insync.replicas": "2"}
+
+
+def test_a_restart_that_fails_does_not_lose_a_new_min_isr(hosts):
+    hosts.script("set '' min.insync.replicas=1")
+    hosts.edit("settings: {}", "settings: {min.insync.replicas: 2}")
+    hosts.hosts["host3"].hooks["serve"] = fail_with("Connection closed.")
+    assert hosts("up --yes").endswith("exit 1")
+    assert hosts.world.configs[""] == {"min.insync.replicas": "2"}
 
 
 @pytest.mark.parametrize("default", ["min.insync.replicas=2", "num.io.threads=12"])
@@ -72,12 +84,16 @@ def test_a_min_isr_that_takes_effect_gets_no_warning(hosts, default):
     assert "!" not in hosts("up --yes")
 
 
-def test_up_succeeds_if_the_dynamic_default_cannot_be_read(hosts):
+@pytest.mark.parametrize("call", ["describe_configs", "incremental_alter_configs"])
+def test_up_finishes_and_then_fails_if_the_dynamic_default_cannot_be_changed(hosts, call):
+    hosts.script("set '' min.insync.replicas=1")
     hosts.edit("settings: {}", "settings: {min.insync.replicas: 2}")
-    refusal = f"refuse {ErrorCode.REQUEST_TIMED_OUT.value} describe_configs"
-    hosts.hosts["host1"].hooks["serve"] = lambda: hosts.script(refusal)  # the active controller restarts last
-    last_line = hosts("up --yes").splitlines()[-1]
-    assert last_line.startswith("! Warning: it is unknown whether min.insync.replicas=2 has an effect: ")
+    refusal = f"refuse {ErrorCode.CLUSTER_AUTHORIZATION_FAILED.value} {call}"
+    hosts.hosts["host1"].hooks["write"] = lambda: hosts.script(refusal)
+    message, advice, code = hosts("up --yes").splitlines()[-3:]
+    assert message.startswith("! min.insync.replicas=2 may have no effect, as a dynamic default can override it: ")
+    assert "kcli configs --alter --broker-defaults --add-config min.insync.replicas=2 --bootstrap-server" in advice
+    assert (code, starts(hosts)) == ("exit 1", [2, 2, 2, 2])
 
 
 @pytest.mark.parametrize("line", ["up", "upgrade --rolling --to /opt/kafka", "add host4"])
@@ -124,6 +140,30 @@ def test_two_controllers_of_a_static_quorum_get_a_new_port(hosts):
     with pytest.raises(Failure, match="With two controllers"):
         check_ports(cluster, changes)
     check_ports(cluster._replace(dynamic=False), changes)
+
+
+def test_a_stopped_quorum_gets_a_new_port_only_after_a_start(hosts):
+    hosts("stop --yes")
+    files = dict(hosts.hosts["host1"].files)
+    hosts.edit("controller_port: 9093", "controller_port: 9193")
+    assert hosts("up --yes") == (
+        "! Stopped controllers cannot tell one another a new controller_port.\n"
+        "! Restore the old port, or repeat the command after: kcli hosts start\n"
+        "exit 1"
+    )
+    assert hosts.hosts["host1"].files == files
+    hosts("start")
+    hosts.world.controller_ports = dict.fromkeys((1, 2, 3), 9193)
+    assert "!" not in hosts("up --yes --timeout 0")
+
+
+def test_a_single_stopped_controller_gets_a_new_port(hosts):
+    hosts("stop --yes")
+    hosts.edit("2, roles: [broker, controller]", "2")
+    hosts.edit("3, roles: [broker, controller]", "3")
+    del hosts.world.voters[1:]
+    hosts.edit("controller_port: 9093", "controller_port: 9193")
+    assert "The cluster is up." in hosts("up --yes")
 
 
 def test_a_stopped_cluster_gets_a_new_port(hosts):

@@ -36,6 +36,12 @@ def run(tmp_path, monkeypatch):
     ("words", "option"),
     [
         ("./stop.sh --host h1 --yes", "--host h1"),
+        ("./stop.sh --host=h1", "--host h1"),
+        ("./stop.sh --host h1 now", "--host h1"),
+        ("./stop.sh --host=db --file=other now", "--file other"),
+        ("psql --host=h1 --json", "--host h1"),
+        ("psql --host h1 -p 5432", "--host h1"),
+        ("--yes psql --host=h1", "--host h1"),
         ("./stop.sh --host=h1 --yes", "--host h1"),
         ("./stop.sh --yes --host=h1", "--host h1"),
         ("./stop.sh --host h1 --dry-run --json", "--host h1"),
@@ -50,11 +56,11 @@ def run(tmp_path, monkeypatch):
         ("./stop.sh --host h9 --yes --file other", "--host h9"),
     ],
 )
-def test_a_command_that_ends_with_a_host_or_an_inventory_is_refused(run, words, option):
+def test_a_command_that_names_a_host_or_an_inventory_is_refused(run, words, option):
     assert run(words) == (
         "",
         f"{option} would be passed to the remote command, and would not select the hosts. Nothing was run.\n"
-        "Put kcli's options before the command. If this one is for the command, quote the whole command.\n",
+        "Put kcli's options before the command. If this one is for the command, put -- before the command.\n",
         1,
     )
 
@@ -62,10 +68,11 @@ def test_a_command_that_ends_with_a_host_or_an_inventory_is_refused(run, words, 
 @pytest.mark.parametrize(
     "words",
     [
-        "psql --host=h1",
-        "psql --host=h1 --json",
+        "psql --host=db",
+        "'psql --host=h1'",
+        "sh -c 'psql --host=h1'",
         "psql --host db --yes",
-        "psql --host h1 -p 5432",
+        "psql --host db -p 5432",
         "psql --user h1 --yes",
         "'mysql -u x' --host=db",
         "'mysql -u x' --user=h1",
@@ -85,7 +92,8 @@ def test_other_options_reach_the_remote_command(run, words):
     [
         ("-- ./register.sh --host h1 --yes", "h1 runs ./register.sh --host h1 --yes"),
         ("--host h1 ./register.sh --host h1 --yes", "h1 runs ./register.sh --host h1 --yes"),
-        ("--yes psql --host=h1", "h1 runs psql --host=h1"),
+        ("--yes -- psql --host=h1", "h1 runs psql --host=h1"),
+        ("-- psql --host h1 -p 5432", "h1 runs psql --host h1 -p 5432"),
         ("df -h --json --host h9 --file other", "h9 runs df -h --json"),
     ],
 )

@@ -116,3 +116,18 @@ def test_only_one_operator_at_a_time_gets_the_lock(tmp_path: Path, monkeypatch: 
     assert first.acquire({"home": str(tmp_path), "operator": "ann"}) == {"taken_by": None}
     assert first.acquire({"home": str(tmp_path), "operator": "ann"}) == {"taken_by": None}
     assert second.acquire({"home": str(tmp_path), "operator": "bob"}) == {"taken_by": "ann", "pid": os.getpid()}
+
+
+def test_a_strict_umask_closes_no_new_parent_of_the_nodes_directories(tmp_path: Path) -> None:
+    (tmp_path / "old").mkdir(0o700)
+    data = f"{tmp_path}/old/disk/data"
+    umask = os.umask(0o077)
+    try:
+        service.call({"home": f"{tmp_path}/srv/apps/kafka", "words": ["mkdir", "-p", data], "creates": [data]})
+    finally:
+        os.umask(umask)
+    modes = {str(path.relative_to(tmp_path)): path.stat().st_mode & 0o777 for path in tmp_path.glob("*/**/")}
+    assert modes == {
+        **dict.fromkeys(("srv", "srv/apps", "old/disk"), 0o711),
+        **dict.fromkeys(("srv/apps/kafka", "old", "old/disk/data"), 0o700),
+    }
