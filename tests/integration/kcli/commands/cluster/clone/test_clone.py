@@ -20,6 +20,7 @@ from kcli.cluster import guard, membership, node_configs
 from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import CLONE_STATE, LocalCluster
 from kcli.cluster.offline import pending_snapshot
+from kcli.cluster.offline.stopped_cluster import open_stopped_cluster
 from kcli.commands.cluster import clone
 from kcli.commands.cluster.clone.plan import Origin, Request
 from kcli.errors import Failure
@@ -28,6 +29,7 @@ from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE
 from kcli.records.serialization.decoder import record_decoder
 from kcli.records.serialization.framing import HEADERS, header_value, prefix
+from kcli.testing import Cluster
 from kcli_protocol.special_timestamps import EARLIEST
 from tests.support import ROOT
 from tests.support.project.schemas import validate
@@ -306,6 +308,59 @@ def test_a_clone_with_schemas_decodes_its_records_and_serves_the_same_ids(
     assert all(imported.version(subject) == registry.version(subject) for subject in imported.subjects())
     own_id = imported.register("own-value", Schema(AVRO, '"int"'))
     assert record_decoder(connection).value(prefix(own_id) + b"\x0e").value == 7
+
+
+@pytest.mark.long
+def test_a_schema_of_the_source_never_takes_the_id_of_an_own_schema(
+    kcli: Kcli, cluster: LocalCluster, source: Broker
+) -> None:
+    registry = RegistryClient({"schema.registry.url": f"http://{source.properties['schema.registry.listener']}"})
+
+    def enum(name: str) -> Schema:
+        return Schema(AVRO, json.dumps({"type": "enum", "name": name, "symbols": [name]}))
+
+    first_id = registry.register("first-value", enum("First"))
+    with admin_of(source.bootstrap) as admin:
+        admin.create_topics([NewTopic("first", 1), NewTopic("second", 1)])
+    up = kcli("up", "--from", source.bootstrap, "--topic", "first", "--port", 0, "--schema-registry", 0, "--json")
+    connection = Connection(parse_addresses(up.data["bootstrapServers"]), {})
+    own_registry = discovery.require_registry(connection)
+    assert own_registry.register("same-value", enum("Same")) == registry.register("same", enum("Same"))
+    own_id = own_registry.register("own-value", enum("Own"))
+    assert registry.register("second-value", enum("Second")) == own_id
+    produce(source.bootstrap, "first", [prefix(first_id) + b"\0", prefix(own_id - 1) + b"\0"])
+    refusal = f"The source's schema {own_id} cannot be copied: the clone's registry has given that id to another"
+
+    assert refusal in kcli("up", "--topic", "second").err
+    assert record_decoder(connection).value(prefix(own_id) + b"\0").value == "Own"
+    assert kcli("pull", "--json").logs == {("first", 0): (0, 2)}
+
+    kcli("down")
+    stored = Path(cluster.path, "clone-schemas", "schemas.json").read_text()
+    produce(source.bootstrap, "first", [prefix(own_id) + b"\0"])
+    pull = kcli("pull")
+    assert (pull.code, refusal in pull.err) == (1, True)
+    assert Path(cluster.path, "clone-schemas", "schemas.json").read_text() == stored
+    with open_stopped_cluster(cluster) as stopped:
+        assert (stopped.describe_log(TopicPartition("first", 0)).end, stopped.topic("second")) == (2, None)
+
+
+@pytest.mark.long
+def test_only_a_new_open_clone_of_a_secured_cluster_needs_a_confirmation(
+    kcli: Kcli, cluster: LocalCluster, tmp_path: Path
+) -> None:
+    with Cluster(secure=True) as secured:
+        secured.create_topic("orders")
+        origin = ("--from", secured.bootstrap_servers, "--from-config", secured.client_properties(), "--port", 0)
+        for host, readers in ("127.0.0.1", "every user of this machine"), ("0.0.0.0", "everybody who can reach"):
+            refused = kcli("up", *origin, "--topic", "orders", "--host", host)
+            assert (refused.code, Path(cluster.path).exists()) == (1, False)
+            assert f"the clone will not: while it runs, {readers}" in refused.err
+            assert refused.err.endswith("with --secure.\nNothing was changed. To confirm, add --yes.\n")
+        assert kcli("up", *origin, "--topic", "orders", "--yes").code == 0
+        assert [kcli(command).code for command in ("down", "pull")] == [0, 0]
+        assert kcli("wipe", "--yes").code == 0
+        assert kcli("up", *origin, "--topic", "orders", "--secure").code == 0
 
 
 @pytest.mark.long
