@@ -95,7 +95,8 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("a clone of a source with a partition that has no leader", cloning.without_a_leader),
     ("update: from 4.3.1 through ours to 4.4.0 and back to ours", updates.through_both_releases),
     ("update: folders that the other side has only formatted", updates.only_formatted),
-    ("update: a lost replica that kcli 1.1.0 has stored", updates.lost_replica_of_1_1_0),
+    ("update: a lost replica that kcli 1.1.0 has stored", updates.lost_replica_of("1.1.0")),
+    ("update: a lost replica that kcli 1.2.1 has stored", updates.lost_replica_of("1.2.1")),
     ("update: a lost replica while only some nodes are updated", updates.lost_replica_during_update),
     ("update: from kcli 0.1, all nodes at once", updates.from_release(updates.VERSION_0_1, node_by_node=False)),
     *(

@@ -8,6 +8,7 @@ import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
+from functools import partial
 from pathlib import Path
 from uuid import UUID
 
@@ -159,10 +160,15 @@ def from_release(commit: str, *, node_by_node: bool) -> Callable[[Bench], str]:
     return check
 
 
-def lost_replica_of_1_1_0(bench: Bench) -> str:
-    """Check that a replica which 1.1.0 has stored as lost does not lead with an empty log after the update."""
-    release = _release(RELEASES["1.1.0"], bench.directory / "source-lost-replica")
-    with _cluster_with_lost_replica(bench.directory / "lost-replica", release, release) as cluster:
+def lost_replica_of(version: str) -> Callable[[Bench], str]:
+    """Return a check that a replica which a release has stored as lost does not lead with an empty log afterwards."""
+    return partial(_update_with_lost_replica, version)
+
+
+def _update_with_lost_replica(version: str, bench: Bench) -> str:
+    release = _release(RELEASES[version], bench.directory / f"source-lost-replica-{version}")
+    with _cluster_with_lost_replica(bench.directory / f"lost-replica-{version}", release, release) as cluster:
+        assert UUID(int=1) in _stored_directories(cluster)
         cluster.down()
         cluster.nodes[:] = map(Broker.in_place_of, cluster.nodes)
         damaged, healthy, controller = cluster.nodes

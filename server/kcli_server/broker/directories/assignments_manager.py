@@ -1,6 +1,6 @@
 """AssignmentsManager: reports to the active controller in which log directories this node's replicas are.
 
-    assignments.report(topic_id, index, directory_id)     # or LOST_DIR: it is in a directory that failed
+    assignments.report(topic_id, index, directory_id)     # or KAFKA_LOST_DIR: it is in a directory that failed
 
 The controller chooses the directory only for brokers that have one. A broker with several chooses itself, and one whose
 disk was replaced creates its logs elsewhere. While the controller has wrong directories, it does not know which
