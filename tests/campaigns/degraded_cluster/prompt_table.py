@@ -32,7 +32,7 @@ BEFORE = {
 }
 # These need what the simulation lacks: gigabytes, a lost ISR, processes, real time or SSH. Their declarations are
 # compared with the table in test_declared_prompts.py.
-NOT_SIMULATED = ("sql", "leader-election unclean", "cluster wipe", "perf max", "hosts")
+NOT_SIMULATED = ("sql", "leader-election unclean", "cluster", "perf max", "hosts")
 # What a row says in its first column.
 EXCEPTIONS = {("reassign drain 1 --end --execute", Caller.NO_TERMINAL): "need `--yes`"}
 

@@ -487,6 +487,74 @@ KEEPING_DATA = (
 )
 
 # Plans of reassignments, can-stop.
+CLONE_TESTS = "tests/integration/kcli/commands/cluster/clone/test_clone.py"
+DEPLOYMENTS = (
+    GuardBug(
+        name="md5-signatures-are-trusted",
+        file="server/kcli_security/weak_certificates.py",
+        old="and position < len(chain):",
+        new="and False:",
+        harm="a client sends its password to a server with a forged certificate",
+        tests=("tests/unit/security/test_tls.py",),
+    ),
+    GuardBug(
+        name="a-host-among-the-words-is-ignored",
+        file="kcli/commands/hosts/plan/run_arguments.py",
+        old="in pairwise(parts) if",
+        new="in pairwise(parts[-2:]) if",
+        harm="a command for one host runs on all",
+        tests=("tests/unit/kcli/commands/hosts/test_run.py",),
+    ),
+    GuardBug(
+        name="a-private-directory-is-opened",
+        file="kcli/commands/hosts/private_directories.py",
+        old="member.mode &= ~denied",
+        new="pass",
+        harm="all users of the hosts can read a private key",
+        tests=("tests/unit/kcli/commands/hosts/test_copy.py",),
+    ),
+    GuardBug(
+        name="stopped-controllers-get-a-new-port",
+        file="kcli/commands/hosts/apply_changes.py",
+        old="2 * len(stopped) >= len(cluster.voters)",
+        new="False",
+        harm="no controller becomes active",
+        tests=("tests/unit/kcli/commands/hosts/test_commands.py",),
+    ),
+    GuardBug(
+        name="one-host-sets-the-default-min-isr",
+        file="kcli/commands/hosts/apply_changes.py",
+        old="if values == {value}:",
+        new="if True:",
+        harm="all brokers acknowledge records with fewer replicas",
+        tests=("tests/unit/kcli/commands/hosts/test_commands.py",),
+    ),
+    GuardBug(
+        name="a-profile-beside-a-role-is-ignored",
+        file="kcli/client/connection/sasl.py",
+        old="ignored_options.check_amazon_identity(options)",
+        new="pass",
+        harm="a command acts as another identity than Kafka's tools",
+        tests=("tests/unit/security/test_amazon_iam.py",),
+    ),
+    GuardBug(
+        name="a-clone-reuses-a-schema-id",
+        file="kcli/commands/cluster/clone/run.py",
+        old="schemas.reserve_ids(local_schemas(local))",
+        new="pass",
+        harm="local records are decoded with the source's schema",
+        tests=(f"{CLONE_TESTS}::test_a_schema_of_the_source_never_takes_the_id_of_an_own_schema",),
+    ),
+    GuardBug(
+        name="an-open-clone-is-not-confirmed",
+        file="kcli/commands/cluster/clone/run.py",
+        old="yes=request.yes)\n        schemas",
+        new="yes=True)\n        schemas",
+        harm="all users of a machine can read a secured cluster's records",
+        tests=(f"{CLONE_TESTS}::test_only_a_new_open_clone_of_a_secured_cluster_needs_a_confirmation",),
+    ),
+)
+
 PLANNING = (
     GuardBug(
         name="half-a-quorum-is-a-majority",
@@ -1154,4 +1222,14 @@ READING = (
     ),
 )
 
-BUGS = (*PINNED_CLUSTER, *PROTECTION, *RECORD_FORMATS, *KEEPING_DATA, *READING, *PLANNING, *MOVING, *CHANGES)
+BUGS = (
+    *PINNED_CLUSTER,
+    *PROTECTION,
+    *RECORD_FORMATS,
+    *KEEPING_DATA,
+    *DEPLOYMENTS,
+    *READING,
+    *PLANNING,
+    *MOVING,
+    *CHANGES,
+)

@@ -10,6 +10,7 @@ from tests.support.listed_prompts import listed_prompts
 # For each module below kcli/, how its rows begin: one for each declaration, in the order of the source.
 ROWS = {
     "commands/acls/change": ["removing ACLs", "undoing"],
+    "commands/cluster/clone/exposure": ["creating a clone"],
     "commands/cluster/for_tests": ["resetting or wiping"],
     "commands/cluster/up": ["resetting or wiping"],
     "commands/configs/alter": ["undoing", "changing an internal topic", "lowering the retention"],

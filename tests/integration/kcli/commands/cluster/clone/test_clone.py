@@ -4,6 +4,7 @@ import json
 import shutil
 import subprocess
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import NamedTuple
 
@@ -11,7 +12,7 @@ import click
 import pytest
 
 from kcli import cli
-from kcli.client.connection import Connection
+from kcli.client.connection import Connection, properties
 from kcli.client.connection.properties import parse_addresses
 from kcli.client.model import ConfigResource, NewTopic, TopicPartition
 from kcli.client.model.groups import CommittedOffset
@@ -349,14 +350,14 @@ def test_a_schema_of_the_source_never_takes_the_id_of_an_own_schema(
 def test_only_a_new_open_clone_of_a_secured_cluster_needs_a_confirmation(
     kcli: Kcli, cluster: LocalCluster, tmp_path: Path
 ) -> None:
-    with Cluster(secure=True) as secured:
-        secured.create_topic("orders")
-        origin = ("--from", secured.bootstrap_servers, "--from-config", secured.client_properties(), "--port", 0)
-        for host, readers in ("127.0.0.1", "every user of this machine"), ("0.0.0.0", "everybody who can reach"):
-            refused = kcli("up", *origin, "--topic", "orders", "--host", host)
-            assert (refused.code, Path(cluster.path).exists()) == (1, False)
-            assert f"the clone will not: while it runs, {readers}" in refused.err
-            assert refused.err.endswith("with --secure.\nNothing was changed. To confirm, add --yes.\n")
+    with closing(Cluster(tmp_path / "source", secure=True)) as secured:
+        with admin_of(secured.bootstrap, properties.load(str(secured.client_properties()))) as admin:
+            admin.create_topics([NewTopic("orders", 1)])
+        origin = ("--from", secured.bootstrap, "--from-config", secured.client_properties(), "--port", 0)
+        refused = kcli("up", *origin, "--topic", "orders")
+        assert (refused.code, Path(cluster.path).exists()) == (1, False)
+        assert "the clone will not: while it runs, every user of this machine can read its records." in refused.err
+        assert refused.err.endswith("with --secure.\nNothing was changed. To confirm, add --yes.\n")
         assert kcli("up", *origin, "--topic", "orders", "--yes").code == 0
         assert [kcli(command).code for command in ("down", "pull")] == [0, 0]
         assert kcli("wipe", "--yes").code == 0
