@@ -57,7 +57,7 @@ def clone_of(kind: type[Node]) -> Callable[[Bench], str]:
                 "--from-config",
                 credentials,
             ]
-            up += [*topics.options, "--dir", cluster.path, "--port", "0", "--output", "json"]
+            up += [*topics.options, "--dir", cluster.path, "--port", "0", "--output", "json", "--yes"]
             _allow_reading(source, topics, up)
             bootstrap = json.loads(run(*up)[0])["bootstrapServers"]
             starts = _compare(topics, bootstrap)
