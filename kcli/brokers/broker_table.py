@@ -1,33 +1,62 @@
 """The brokers of a cluster as a table, and as data for --output json."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
-from kcli.client.model import Cluster
+from kcli.brokers.plan.broker_status import BrokerStatus
+from kcli.client.model import Broker, Cluster
 from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
 from kcli.text.tables import ACTIVE, table_text
+from kcli.text.units import format_size
 
-HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
+HEADINGS = ("BROKER", "ADDRESS", "RACK")
+STATUS_HEADINGS = ("REPLICAS", "LEADERS", "SIZE", "DISK")
+UNKNOWN = "-"
+DISK_FAILED = "disk failed"
+Statuses = Mapping[int, BrokerStatus]
 
 
-def table(cluster: Cluster, controller: int | None, cordons: Cordons, *, has_quorum: bool = True) -> str:
+def table(cluster: Cluster, controller: int | None, cordons: Cordons, statuses: Statuses, *, has_quorum: bool) -> str:
     """Format the cluster's brokers as a table, marking the active controller.
 
     `controller` need not be a broker. It is None if no controller is active, or if that is unknown. `has_quorum` is
-    false for a cluster that does not expose its controllers to clients.
+    false for a cluster that does not expose its controllers to clients. Without `statuses`, their columns are omitted.
     """
     rows = [
         (
             f"{broker.id}{ACTIVE if broker.id == controller else ''}",
             f"[{broker.host}]:{broker.port}" if ":" in broker.host else f"{broker.host}:{broker.port}",
             broker.rack or "-",
-            "down" if broker.fenced else f"up{_cordon_note(cordons.get(broker.id, ()))}",
+            *(_status_cells(statuses[broker.id]) if statuses else ()),
+            _state(broker, statuses.get(broker.id, BrokerStatus()), cordons.get(broker.id, ())),
         )
         for broker in cluster.brokers
     ]
     mark = f"{ACTIVE} " if any(broker.id == controller for broker in cluster.brokers) else ""
     active = "no active controller is known" if controller is None else f"{mark}active controller: {controller}"
     footer = f"{active}; " if has_quorum else ""
-    return f"{table_text(HEADINGS, rows)}\n{footer}cluster {cluster.id or '-'}\n"
+    headings = (*HEADINGS, *(STATUS_HEADINGS if statuses else ()), "STATE")
+    text = table_text(headings, rows, right=range(len(HEADINGS), len(headings) - 1))
+    return f"{text}\n{footer}cluster {cluster.id or '-'}\n"
+
+
+def _status_cells(status: BrokerStatus) -> tuple[str, ...]:
+    return (
+        UNKNOWN if status.replicas is None else str(status.replicas),
+        UNKNOWN if status.leaders is None else str(status.leaders),
+        UNKNOWN if status.size is None else format_size(status.size),
+        UNKNOWN if status.disk_usage is None else f"{status.disk_usage:.0%}",
+    )
+
+
+def _state(broker: Broker, status: BrokerStatus, cordoned: Sequence[str]) -> str:
+    if broker.fenced:
+        return "down"
+    states = ["up"]
+    if status.is_catching_up:
+        states.append("catching up")
+    if status.failed_dirs:
+        states.append(f"{DISK_FAILED}: {', '.join(status.failed_dirs)}")
+    return ", ".join(states) + _cordon_note(cordoned)
 
 
 def _cordon_note(paths: Sequence[str]) -> str:
@@ -36,13 +65,25 @@ def _cordon_note(paths: Sequence[str]) -> str:
     return " (cordoned)" if ALL_LOG_DIRS in paths else f" (cordoned: {', '.join(paths)})"
 
 
-def data(cluster: Cluster, controller: int | None, cordons: Cordons) -> object:
+def data(cluster: Cluster, controller: int | None, cordons: Cordons, statuses: Statuses) -> object:
     return {
         "clusterId": cluster.id,
         "activeController": controller,
         "brokers": [
             {"id": broker.id, "host": broker.host, "port": broker.port, "rack": broker.rack, "fenced": broker.fenced}
             | ({"cordonedLogDirs": [*cordons[broker.id]]} if cordons.get(broker.id) else {})
+            | _status_data(statuses.get(broker.id, BrokerStatus()))
             for broker in cluster.brokers
         ],
+    }
+
+
+def _status_data(status: BrokerStatus) -> dict[str, object]:
+    return {
+        "replicas": status.replicas,
+        "leaders": status.leaders,
+        "catchingUp": status.is_catching_up,
+        "sizeBytes": status.size,
+        "diskUsage": None if status.disk_usage is None else round(status.disk_usage, 4),
+        "offlineLogDirs": None if status.failed_dirs is None else [*status.failed_dirs],
     }

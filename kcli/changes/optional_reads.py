@@ -5,6 +5,7 @@ from typing import TypeVar, final
 
 from kcli.changes import outcomes
 from kcli.client.admin import Admin
+from kcli.client.model import ANY_TOPIC
 from kcli.client.transport import request_trace
 from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.errors import ClusterChanged, Failure, WrongRule
@@ -13,8 +14,6 @@ from kcli_protocol.errors import Rejected
 Result = TypeVar("Result")
 # How long each call for a preview may take.
 PREVIEW_TIMEOUT_MS = 5000
-# Brokers deny a request for this topic unless the user may describe all topics, whether or not it exists.
-ANY_TOPIC = "__any_topic"
 
 
 @final

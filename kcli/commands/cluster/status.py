@@ -14,6 +14,7 @@ from kcli.cluster.node_directory import CRASHED, RUNNING, STOPPED
 from kcli.command_line import argparse4j, options
 from kcli.commands.cluster.cluster_directory import dir_option, existing_cluster, other_target_note
 from kcli.errors import Failure
+from kcli.presentation import Presentation
 from kcli.report import Report
 
 STARTING = "starting"
@@ -30,7 +31,14 @@ ONE_CLUSTER_OPTIONS = ("--dir", "--bootstrap-server", "--bootstrap-controller", 
 @click.option("--all", "all_clusters", is_flag=True, help="List all local clusters on this machine instead.")
 @argparse4j.connection(optional=True)
 @options.output
-def status(admin: admin_client.Admin | None, controllers: bool, path: str | None, all_clusters: bool) -> Report:
+@options.presented
+def status(
+    admin: admin_client.Admin | None,
+    controllers: bool,
+    path: str | None,
+    all_clusters: bool,
+    presentation: Presentation,
+) -> Report:
     """Show the state of the nodes, the active controller (*), and how many partitions each node leads.
 
     This shows the local cluster in --dir. With --bootstrap-server, it lists that cluster's brokers, like kcli brokers.
@@ -42,7 +50,7 @@ def status(admin: admin_client.Admin | None, controllers: bool, path: str | None
     if all_clusters:
         return _list_clusters()
     if admin is not None:
-        return brokers.list_brokers(admin)
+        return brokers.list_brokers(admin, presentation)
     cluster = existing_cluster(path)
     responding = local.responding_nodes(cluster.directories())
     quorum = describe_quorum(responding, STATUS_TIMEOUT_MS)
