@@ -586,6 +586,24 @@ def test_verify_clears_a_rate_that_a_colleague_has_set_for_the_plan(story, ann, 
     assert story.configs() == {}
 
 
+def test_verify_clears_the_throttle_that_an_additional_plan_has_set_for_other_moves(story, ann, bob):
+    story.topic("a", (0,))
+    story.topic("b", (2,))
+    bob("execute PLAN", b=[(3,)])
+    ann("execute PLAN --throttle 50MB --additional", a=[(1,)])
+    story.play(10)
+    ann("verify PLAN", a=[(1,)])
+    assert story.configs() == {}
+
+
+def test_verify_clears_the_rates_of_a_user_who_may_not_read_them(story, ann):
+    story.topic("a", (0,))
+    story.ann.admin.denies_broker_configs = True
+    ann("--execute --reassignment-json-file PLAN --throttle 50MB", a=[(1,)])
+    ann("verify PLAN --wait", a=[(1,)])
+    assert story.configs() == {}
+
+
 @pytest.mark.parametrize("line", ["verify PLAN", "--verify --reassignment-json-file PLAN"])
 def test_kafkas_form_and_the_plan_of_another_machine_clear_all_rates(story, ann, bob, permanent, line):
     (ann if line.startswith("--") else bob)("execute PLAN --throttle 50MB", a=[(1,)])
