@@ -918,9 +918,9 @@ MOVING = (
         name="zookeeper-gets-any-blind-cancellation",
         file="kcli/reassignments/hidden_moves.py",
         old="set() if controllers else",
-        new="set() if True else",
-        harm="with ZooKeeper, the cancellation for a hidden topic deletes the only live replica",
-        tests=(f"{FENCING_TESTS}::test_a_blind_cancellation_keeps_the_only_live_replica",),
+        new="{broker for move in moves for broker in move.replicas} if True else",
+        harm="with ZooKeeper, the cancellation for a hidden topic deletes the only complete log",
+        tests=(f"{FENCING_TESTS}::test_a_blind_cancellation_needs_force_while_an_original_replica_is_down",),
     ),
     GuardBug(
         name="old-brokers-drop-the-factor-guard",
