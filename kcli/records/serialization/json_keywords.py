@@ -75,13 +75,17 @@ def _limit(check: Keyword, validator: Any, limit: Any, instance: Any, schema: An
     return check(validator, _exact(limit), _exact(instance), schema)
 
 
+def is_multiple(number: float | Decimal, step: float) -> bool:
+    return not Fraction(_exact(number)) % Fraction(_exact(step))
+
+
 def _multiple_of(validator: Any, step: float, instance: Any, schema: Any) -> Iterator[ValidationError]:
-    if validator.is_type(instance, "number") and Fraction(_exact(instance)) % Fraction(_exact(step)):
+    if validator.is_type(instance, "number") and not is_multiple(instance, step):
         yield ValidationError(f"{_exact(instance)} is not a multiple of {_exact(step)}")
 
 
 @functools.lru_cache(CACHED_PATTERNS)
-def _compiled(pattern: str) -> Any:
+def compiled_pattern(pattern: str) -> Any:
     """Compile a pattern as Java does, or else as Python does: other languages allow patterns such as `[[]`."""
     try:
         return compile_pattern(pattern)
@@ -90,7 +94,7 @@ def _compiled(pattern: str) -> Any:
 
 
 def _pattern(validator: Any, pattern: str, instance: Any, schema: Any) -> Iterator[ValidationError]:
-    if isinstance(instance, str) and not _compiled(pattern).search(instance):
+    if isinstance(instance, str) and not compiled_pattern(pattern).search(instance):
         yield ValidationError(f"{instance!r} does not match {pattern!r}")
 
 
@@ -99,7 +103,7 @@ def _pattern_properties(
 ) -> Iterator[ValidationError]:
     if isinstance(instance, dict):
         for pattern, subschema in subschemas.items():
-            for name in filter(_compiled(pattern).search, instance):
+            for name in filter(compiled_pattern(pattern).search, instance):
                 yield from validator.descend(instance[name], subschema, path=name, schema_path=pattern)
 
 
@@ -108,7 +112,7 @@ def _additional_properties(
 ) -> Iterable[ValidationError] | None:
     """Validate `additionalProperties`, treating names that match a `patternProperties` Java regex as declared."""
     if isinstance(instance, dict) and "patternProperties" in schema:
-        patterns = list(map(_compiled, schema["patternProperties"]))
+        patterns = list(map(compiled_pattern, schema["patternProperties"]))
         matching = (name for name in instance if any(pattern.search(name) for pattern in patterns))
         schema = {"properties": dict.fromkeys((*schema.get("properties", ()), *matching), True)}
     return check(validator, subschema, instance, schema)
