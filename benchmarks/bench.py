@@ -49,6 +49,8 @@ class Table(StrEnum):
     THREE_BROKERS = "three_brokers", "Three brokers", "kcli", "Apache Kafka"
     WIDE_TOPIC = "wide_topic", "Tool CPU time on a wide topic", "kcli", "kcat"
     SEARCH = "search", "CPU time of a search", "kcli", "kcat and grep"
+    TYPED_RECORDS = "typed_records", "CPU time of producing with a schema", "kcli", "confluent-kafka"
+    COPY = "copy", "CPU time of a copy", "kcli", "two kcat processes"
     LIBRDKAFKA = "librdkafka", "Tools and librdkafka, with the same broker", "kcli", "librdkafka"
     SQL = "sql", "SQL on a topic, and DuckDB on a file", "kcli sql", "DuckDB"
     PLANNER = "planner", "The reassignment planner"

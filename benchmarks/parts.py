@@ -13,6 +13,7 @@ from benchmarks import (
     balancing,
     broker_cpu,
     commands,
+    copying,
     first_record,
     kcat,
     librdkafka,
@@ -21,6 +22,7 @@ from benchmarks import (
     three_brokers,
     throughput,
     tool_cpu,
+    typed_records,
     wide_topic,
 )
 from benchmarks.bench import Bench, Row, Section
@@ -46,6 +48,8 @@ PARTS = {
     "three-brokers": Part(three_brokers.three_brokers, rounds=5),
     "kcat": Part(kcat.run_times, rounds=5, needs_kafka=False),
     "search": Part(search.small_batches, needs_kafka=False),
+    "typed-records": Part(typed_records.producers, needs_kafka=False),
+    "copy": Part(copying.small_batches, needs_kafka=False),
     "librdkafka": Part(librdkafka.librdkafka, needs_kafka=False),
     "sql": Part(sql.counting, needs_kafka=False),
     "planner": Part(balancing.plans, needs_kafka=False),

@@ -26,7 +26,7 @@ def small_batches(bench: Bench) -> Iterator[Row]:
     bootstrap = bench.ours.bootstrap
     topic = create_topic(bootstrap, partitions=PARTITIONS)
     values = list(islice(cycle(json_values()), bench.records(RECORDS)))
-    _fill(bootstrap, topic, values)
+    fill(bootstrap, topic, values, compression="lz4")
     text = json.loads(values[0])["payment_id"]
     matches = sum(text in value for value in values)
     ours = tools.ours(
@@ -40,13 +40,13 @@ def small_batches(bench: Bench) -> Iterator[Row]:
     yield Row(what, "s", figures, table=Table.SEARCH)
 
 
-def _fill(bootstrap: str, topic: str, values: Sequence[str]) -> None:
+def fill(bootstrap: str, topic: str, values: Sequence[str], *, compression: str) -> None:
     """Write the batches that an application writes if it sends keyed records as they come."""
     producer = Producer(
         {
             "bootstrap.servers": bootstrap,
             "batch.num.messages": BATCH_RECORDS,
-            "compression.type": "lz4",
+            "compression.type": compression,
             "queue.buffering.max.messages": len(values),
         }
     )

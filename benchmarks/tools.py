@@ -50,6 +50,11 @@ def ours(name: str, *args: str) -> list[str]:
 theirs: Command = tool_command
 
 
+def stored_records(bootstrap: str, topic: str) -> int:
+    end_offsets, _ = output(ours("get-offsets", "--topic", topic, "-b", bootstrap))
+    return sum(int(line.rpartition(":")[2]) for line in end_offsets.splitlines())
+
+
 def produce(
     tool: Tool,
     bootstrap: str,

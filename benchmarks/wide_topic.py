@@ -63,8 +63,7 @@ def consoles(bench: Bench) -> Iterator[Row]:
         f"-P -t {PRODUCED_TOPIC} -K: -X linger.ms=1000 -X queue.buffering.max.messages={records}"
     )
     figures = in_turn(bench.rounds, lambda: output(piped(our_producer))[1], lambda: output(piped(kcat_producer))[1])
-    end_offsets, _ = output(kcli_command(f"get-offsets --topic {PRODUCED_TOPIC}"))
-    stored = sum(int(line.rpartition(":")[2]) for line in end_offsets.splitlines())
+    stored = tools.stored_records(bootstrap, PRODUCED_TOPIC)
     assert stored == 2 * bench.rounds * records, f"the producers have stored {stored} records"
     yield Row("`produce` with keys, from a pipe", "s", figures, table=Table.WIDE_TOPIC)
 
