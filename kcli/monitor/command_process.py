@@ -36,6 +36,9 @@ ESCAPE_SEQUENCE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 QUESTION = re.compile(r"([^\n]*) \[[yY]/[nN]\]: \Z")
 ANSWERED_QUESTION = re.compile(r"^[^\n]* \[[yY]/[nN]\]: [yn]\n", re.MULTILINE)
 
+# What `kcli_arguments` adds, which errors repeat. Nobody else can use that file.
+PRIVATE_OPTIONS = re.compile(r"\s--bootstrap-server\s+\S+\s+--command-config\s+/dev/fd/\d+")
+
 
 def kcli_arguments(words: Sequence[str], connection: Connection, files: ExitStack) -> tuple[list[str], int]:
     """Return the argv of a kcli process for this cluster, and the file descriptor of the client config.
@@ -66,6 +69,7 @@ class CommandProcess:
 
     def __init__(self, command: FormCommand, cluster: MonitoredCluster, receipts: IO[bytes]) -> None:
         self.was_declined = False
+        self._shown_options = f" {shlex.join(cluster.cluster_options)}".rstrip()
         self._output = b""
         self._answered_output = b""
         self._last_output_s = time.monotonic()
@@ -107,7 +111,7 @@ class CommandProcess:
     def screen(self) -> tuple[str, str | None]:
         """The terminal's text without its yes/no prompts, and the pending prompt, if any."""
         output = self._output
-        text = ANSWERED_QUESTION.sub("", visible_text(output))
+        text = PRIVATE_OPTIONS.sub(lambda _: self._shown_options, ANSWERED_QUESTION.sub("", visible_text(output)))
         question = QUESTION.search(text[-1000:])
         if question is None:
             return text, None

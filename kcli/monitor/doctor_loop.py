@@ -73,13 +73,15 @@ class DoctorLoop:
         self._take_snapshot = take_snapshot
         self._memory = SnapshotMemory()
         self._run_requested = threading.Event()
+        self._is_urgent = threading.Event()
         self._stopped = threading.Event()
 
     def run(self) -> None:
         while not self._stopped.is_set():
             self._run_requested.clear()
+            self._is_urgent.clear()
             self.run_once()
-            if not self._stopped.wait(MIN_INTERVAL_S):
+            if not self._stopped.is_set() and not self._is_urgent.wait(MIN_INTERVAL_S):
                 self._run_requested.wait(INTERVAL_S - MIN_INTERVAL_S)
 
     def run_once(self) -> None:
@@ -108,6 +110,11 @@ class DoctorLoop:
         """Run the checks without waiting for the interval, because something has changed."""
         self._run_requested.set()
 
+    def run_now(self) -> None:
+        """Run the checks without any pause, because the user has made a change and looks at its effect."""
+        self._is_urgent.set()
+        self._run_requested.set()
+
     def stop(self) -> None:
         self._stopped.set()
-        self._run_requested.set()
+        self.run_now()

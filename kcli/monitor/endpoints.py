@@ -64,7 +64,7 @@ class Endpoints:
             "worst": self._group_rows(lagging, state),
             "changes": json_output.changes(history.changes(state.poll.at_ms - HOUR) if history else ()),
             **self.findings(query),
-            "outage": health_summary.outage(state.poll),
+            "outage": health_summary.outage(state),
             "unknown": [*json_output.error_lines(state.poll), *(doctor_result.unknown if doctor_result else ())],
             "tookMs": state.poll.took_ms,
             "intervalSeconds": self.poll_loop.interval_s,
@@ -128,7 +128,7 @@ class Endpoints:
     def group(self, query: QueryParams) -> Row:
         state = self.poll_loop.current_state()
         name = query.get("name", "")
-        group = next((group for group in state.groups if group.group == name), None)
+        group = state.group(name)
         if group is None:
             raise NotFound(f"There is no group {name}", did_you_mean(name, state.poll.groups))
         cluster_options = self._cluster.cluster_options

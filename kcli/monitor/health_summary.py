@@ -2,13 +2,15 @@
 
 from collections.abc import Sequence
 
-from kcli.client.model import Partition
 from kcli.doctor.model import NOTE, Finding
 from kcli.doctor.render import format_message
 from kcli.errors import few_of
-from kcli.monitor.state import ClusterState, Poll
+from kcli.monitor import rates
+from kcli.monitor.state import ClusterState
 from kcli.report import printable
 from kcli.text.units import count_of
+
+NO_CONTROLLER = "No active controller responds, so the state of the partitions is unknown."
 
 
 def problems(findings: Sequence[Finding]) -> list[Finding]:
@@ -21,7 +23,7 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
 
     `findings` is None while the checks are still running.
     """
-    if sentence := outage(state.poll):
+    if sentence := outage(state):
         return sentence
     if findings and (serious := problems(findings)):
         return format_message(serious[0].message, serious[0].facts)
@@ -41,36 +43,25 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
     return f"{brokers_up}, {in_sync}, and all groups keep up."
 
 
-def outage(poll: Poll) -> str | None:
-    """Describe the brokers that are down and the effect on partitions; None if all brokers are up."""
+def outage(state: ClusterState) -> str | None:
+    """Describe the brokers and controllers that are down, and the effect on partitions; None if all are up."""
+    poll = state.poll
     down = sorted(poll.broker_ids.difference(poll.alive))
     if not down:
-        return None
+        return NO_CONTROLLER if poll.has_no_controller else None
     silent = [broker for broker in down if broker in poll.unresponsive]
     causes = (
         _brokers([broker for broker in down if broker not in silent], "is down", "are down"),
         _brokers(silent, "does not answer", "do not answer"),
     )
     cause = ", ".join(filter(None, causes))
-    partitions = poll.partitions
-    effects = {
-        "without a leader": sum(partition.leader is None for partition in partitions),
-        "out of sync": sum(map(is_out_of_sync, partitions)),
-    }
-    counts = ", ".join(f"{count_of(count, 'partition')} {effect}" for effect, count in effects.items() if count)
-    return f"Brokers up {len(poll.alive)} of {len(poll.broker_ids)}: {cause}.{f' {counts}.' if counts else ''}"
+    effects = zip(rates.partition_totals(state), ("without a leader", "out of sync"), strict=True)
+    counts = ", ".join(f"{count_of(count, 'partition')} {effect}" for count, effect in effects if count)
+    effect = NO_CONTROLLER if poll.has_no_controller else counts and f"{counts}."
+    return f"Brokers up {len(poll.alive)} of {len(poll.broker_ids)}: {cause}. {effect}".rstrip()
 
 
 def _brokers(ids: Sequence[int], singular: str, plural: str) -> str | None:
     if not ids:
         return None
     return f"broker {ids[0]} {singular}" if len(ids) == 1 else f"brokers {few_of(ids)} {plural}"
-
-
-def is_out_of_sync(partition: Partition) -> bool:
-    """Return whether a partition has a leader and an ISR that lacks some replicas."""
-    return partition.leader is not None and len(partition.isr) < len(partition.replicas)
-
-
-def has_no_controller(poll: Poll) -> bool:
-    return poll.quorum_unavailable or (poll.quorum is not None and poll.quorum.leader < 0)

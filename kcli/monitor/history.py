@@ -15,6 +15,7 @@ from kcli.errors import Failure
 from kcli.monitor import samples
 from kcli.monitor.changes import ClusterChange
 from kcli.monitor.samples import Sample, Series
+from kcli.monitor.state import Poll
 
 MINUTE = 60_000
 HOUR = 60 * MINUTE
@@ -62,17 +63,22 @@ class History:
         with self._lock:
             self._database.close()
 
-    def add(self, at_ms: int, sample: Sample, changes: Iterable[ClusterChange] = ()) -> None:
+    def add(
+        self, at_ms: int, sample: Sample, changes: Iterable[ClusterChange] = (), previous: Poll | None = None
+    ) -> None:
         """Store a sample and cluster changes.
 
         When a minute or hour has ended, store its average and delete expired data.
+
+        previous  this monitor's previous poll; the changes that another monitor has stored since then are left out
         """
         with self._errors_as_failures(), self._transaction():
             values = {self._id(series): value for series, value in sample.items()}
             query = "select max(at_ms) from samples where span = ?"
             (previous_ms,) = self._database.execute(query, (SINGLE_POLL,)).fetchone()
             self._write(SINGLE_POLL, at_ms, values)
-            rows = [(change.at_ms, change.tone, change.text) for change in changes]
+            stored = self._stored_by_others(previous) if previous else set()
+            rows = [(change.at_ms, change.tone, change.text) for change in changes if change.text not in stored]
             self._database.executemany("insert or ignore into changes values (?, ?, ?)", rows)
             if previous_ms is None or previous_ms // MINUTE == at_ms // MINUTE:
                 return
@@ -113,6 +119,10 @@ class History:
         query = "select at_ms, tone, text from changes where at_ms >= ? order by at_ms desc, rowid limit ?"
         with self._errors_as_failures(), self._lock:
             return [ClusterChange(*row) for row in self._database.execute(query, (since_ms, MAX_CHANGES))]
+
+    def _stored_by_others(self, previous: Poll) -> set[str]:
+        query = "select text from changes where at_ms >= ? and at_ms != ?"
+        return {text for (text,) in self._database.execute(query, (previous.at_ms - previous.took_ms, previous.at_ms))}
 
     def _average(self, from_span: int, to_span: int, last_ms: int) -> None:
         """Downsample the metrics of the minute or hour that contains `last_ms` into one averaged sample."""

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import ExitStack
 from typing import IO
 
@@ -36,6 +36,8 @@ NARROW_IT = "Narrow it by timestamp, partition or offset, or run it in a termina
 def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, None, None]:
     """Run a SQL query and yield its events: first `line`, then `columns` and `rows` of strings, and last `notices`.
 
+    `statement` is the number of the statement that the rows belong to, from 0.
+
     Raises Failure.
     """
     query = text(fields, "query", "Enter a query")
@@ -45,9 +47,10 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, No
         process = _start(cluster, query, messages, resources)
         assert process.stdout
         count = 0
-        for lines in _lines(process.stdout):
+        for statement, lines in _by_statement(_lines(process.stdout)):
             rows = [*map(_row, lines[: MAX_ROWS - count])]
-            yield {"columns": [*rows[0]] if rows else None, "rows": [[*map(_cell, row.values())] for row in rows]}
+            cells = [[*map(_cell, row.values())] for row in rows]
+            yield {"statement": statement, "columns": [*rows[0]] if rows else None, "rows": cells}
             count += len(lines)
             if count > MAX_ROWS:
                 yield {"notices": [f"Only the first {MAX_ROWS:,} rows are shown. In a terminal there is no limit."]}
@@ -124,6 +127,21 @@ def _lines(output: IO[bytes]) -> Iterator[list[bytes]]:
             *lines, rest = (rest + (data or b"")).split(b"\n")
             yield lines
     raise UsageError(f"The query was stopped after {TIME_LIMIT_S:g} s", NARROW_IT)
+
+
+def _by_statement(chunks: Iterable[list[bytes]]) -> Iterator[tuple[int | None, list[bytes]]]:
+    """Split chunks of lines at the empty line that ends each statement's result. An empty chunk has no statement."""
+    statement = 0
+    for chunk in chunks:
+        lines: list[bytes] = []
+        for line in chunk:
+            if line:
+                lines.append(line)
+            else:
+                yield statement, lines
+                statement += 1
+                lines = []
+        yield statement if lines else None, lines
 
 
 def _row(line: bytes) -> dict[str, JsonValue]:

@@ -15,6 +15,7 @@ from kcli.report import printable
 from kcli.text.units import format_size
 
 MAX_GROUPS = 10
+NO_COORDINATOR = "a coordinator does not respond"
 
 
 def state_text(
@@ -49,16 +50,18 @@ def _numbers(state: ClusterState) -> list[str]:
         f"brokers     {len(poll.alive)} up{_silent_brokers(poll)}, controller: {_controller(poll)}",
         f"topics      {len(poll.topics):,} with {len(poll.partitions):,} partitions",
         *traffic_lines(state),
-        f"groups      {len(state.groups):,}",
+        f"groups      {len(state.groups):,}"
+        + (f" or more; their lag is unknown: {NO_COORDINATOR}" * poll.lacks_groups),
     ]
 
 
 def traffic_lines(state: ClusterState) -> list[str]:
     about = "" if state.traffic else "about "
     records_in = total(topic.records_in for topic in state.topics.values())
+    records_out = _flow(rates.records_out(state), rates.bytes_out(state), about)
     return [
         f"in          {_flow(records_in, rates.bytes_in(state), about)}",
-        f"out         {_flow(rates.records_out(state), rates.bytes_out(state), about)}",
+        f"out         {'unknown' if state.poll.lacks_groups and not state.traffic else records_out}",
         *([_requests(state.traffic)] if state.traffic else []),
     ]
 

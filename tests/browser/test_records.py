@@ -34,9 +34,11 @@ def test_record_search_shows_how_many_records_it_searched_and_can_be_continued(e
     editor.press("Continue")
     editor.shows("Searched all 7,000 records: 70 matches.")
     expect(values(editor)).to_have_text([f"order {n} Lost" for n in range(6_900, -1, -100)])
+    editor.change("Produce record", {"Value": "other"})
+    editor.shows("Searched all 7,000 records: 70 matches.")
     editor.fill({"Match case": True})
     editor.press("Search")
-    editor.shows("Searched all 7,000 records: no matches.")
+    editor.shows("Searched all 7,001 records: no matches.")
     editor.page.go_back()
     editor.shows("50 matches so far")
 
@@ -60,6 +62,30 @@ def test_live_records_arrive_until_they_are_stopped(editor, cluster, topic: str)
     expect(values(editor)).to_have_text(["new"])
     editor.press("Stop")
     editor.shows("Stopped. 1 new record.")
+    produce(cluster.bootstrap, topic, [b"during the pause"])
+    editor.press("Follow again")
+    editor.shows("live 2 new records.", "during the pause")
+
+
+def test_live_mode_shows_a_burst_in_a_new_partition(editor, cluster, topic: str) -> None:
+    editor.search(topic, {"Show": "live"})
+    editor.shows("0 new records")
+    assert kcli("topics", "--alter", "--topic", topic, "--partitions", "3", *cluster.options).returncode == 0
+    produce(cluster.bootstrap, topic, [b"%d" % n for n in range(60)], partition=2)
+    expect(values(editor)).to_have_count(60)
+
+
+def test_the_oldest_of_many_live_tabs_pauses_and_catches_up(editor, cluster, topic: str) -> None:
+    editor.search(topic, {"Show": "live"})
+    editor.shows("live 0 new records")
+    for _ in range(6):
+        other = MonitorPage(editor.page.context.new_page())
+        other.page.goto(editor.page.url)
+        other.shows("live 0 new records")
+    editor.shows("Paused while other tabs are live.")
+    produce(cluster.bootstrap, topic, [b"new"])
+    editor.press("Follow again")
+    expect(values(editor)).to_have_text(["new"])
 
 
 def test_live_record_view_can_be_restarted_more_often_than_the_limit_of_open_searches(editor, topic: str) -> None:
@@ -108,6 +134,19 @@ def test_producing_a_record_again_from_the_page_keeps_its_bytes(
     editor.confirm()
     first, second = ({**record, "offset": 0, "timestamp": 0} for record in printed(cluster, topic))
     assert first == second
+
+
+def test_an_edited_key_gets_its_own_partition_and_the_rest_keeps_its_bytes(editor, cluster, topic: str) -> None:
+    headers = [("a", b"\0\0\0\x1c"), ("b", b"\0\0\x0c\1")]
+    produce(cluster.bootstrap, topic, [b"first"], key=b"", headers=headers, partition=1)
+    editor.search(topic, {"Text": "first"})
+    for edit in ({"Value": "second"}, {"Key": "a"}, {"Key": "b"}, {"Key": "b", "Partition": "1"}):
+        editor.main.locator(".records li").last.locator("summary").click()
+        editor.change("Edit and produce", edit)
+    records = printed(cluster, topic)
+    places = sorted((record["key"], record["partition"]) for record in records)
+    assert places == [("", 1), ("", 1), ("a", 0), ("b", 0), ("b", 1)]
+    assert all(record["headers"] == records[0]["headers"] for record in records)
 
 
 def test_records_are_checked_encoded_and_decoded_with_the_topics_schema(editor, cluster, topic: str) -> None:
@@ -185,6 +224,15 @@ def test_sql_results_are_sortable_and_html_in_them_is_shown_as_text(editor, clus
     editor.shows("2 rows.", SHOWN)
     editor.press("total")
     expect(editor.main.get_by_role("rowheader")).to_have_text(["10", "9"])
+
+
+def test_each_sql_statement_has_its_table(editor) -> None:
+    editor.go("sql")
+    editor.fill({"Query": "SELECT 1 AS a; SELECT 1 WHERE false; SELECT 2 AS b, 3 AS c"})
+    editor.press("Run")
+    expect(editor.section("Result 1").get_by_role("row")).to_have_text(["a", "1"])
+    expect(editor.section("Result 2")).to_contain_text("No rows.")
+    expect(editor.section("Result 3").get_by_role("row")).to_have_text(["bc", "23"])
 
 
 def test_sql_view_cannot_access_files_and_shows_at_most_1000_rows(editor, tmp_path) -> None:

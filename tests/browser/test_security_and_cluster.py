@@ -1,4 +1,7 @@
 import json
+import subprocess
+import sys
+from contextlib import ExitStack
 
 import pytest
 from playwright.sync_api import expect
@@ -8,6 +11,7 @@ from tests.support.running.browser import open_tab
 from tests.support.running.monitor_page import TRAP, MonitorPage, response_text, running_monitor
 from tests.support.servers.broker import kcli
 from tests.support.servers.secured import ACCOUNTS
+from tests.support.waiting import free_port, until
 from tests.support.workloads.clients import produce
 
 VIEWS = (
@@ -22,6 +26,13 @@ def test_added_scram_user_can_authenticate_and_its_password_is_not_recorded(edit
     client_config = cluster.secured.written("ann.properties", cluster.secured.kcli("SASL_SSL", "ann", "SCRAM-SHA-512"))
     assert kcli("topics", "--list", *cluster.options[:3], client_config).returncode == 0
     assert ACCOUNTS["ann"] not in response_text(monitor, "changes")
+    editor.press("Add user")
+    editor.fill({"Name": "ann", "Password": "other"})
+    editor.press("Preview")
+    expect(editor.dialog).to_contain_text("The user ann already exists.")
+    expect(editor.dialog.get_by_label("Name", exact=True)).to_be_focused()
+    editor.press("Close")
+    editor.change("Change password of ann", {"Password": "other"}, preview="Change the password of ann")
     editor.change("Delete the user ann")
     expect(editor.section("Users")).to_contain_text("No user has a SCRAM password.")
 
@@ -119,6 +130,46 @@ def test_reassignment_shows_its_progress_and_can_be_stopped(editor, cluster, adm
     editor.go("changes")
     expect(editor.main.get_by_role("row").filter(has_text="reassign set-rf")).to_contain_text("Stopped")
     assert len(admin.describe_topics([topic])[0].partitions[0].replicas) == 1
+
+
+def test_stop_in_a_dialog_cancels_its_moves_and_clears_their_throttles(editor, cluster, admin, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"%d" % n + bytes(100_000) for n in range(100)])
+    editor.go("topic", name=topic)
+    editor.preview("Change replicas", {"Replication factor": "2", "Replication throttle": "20kB"})
+    editor.press("Change replicas")
+    until(admin.list_partition_reassignments, 60, "the moves")
+    editor.press("Stop")
+    expect(editor.dialog).to_contain_text("kcli reassign stop")
+    expect(editor.dialog.locator(".outcome")).to_have_text("Done")
+    assert not admin.list_partition_reassignments()
+    assert b"throttled" not in kcli("configs", "--describe", "--entity-type", "brokers", *cluster.options).stdout
+
+
+def test_a_tab_follows_its_context_and_is_refused_by_the_monitor_of_another(browser, cluster, topic, tmp_path) -> None:
+    def set_context(name: str, *options: str) -> None:
+        line = [sys.executable, "-m", "kcli", "context", "set", name, *options]
+        subprocess.run(line, env={"HOME": str(tmp_path)}, check=True, capture_output=True)
+
+    for name in ("staging", "prod"):
+        set_context(name, "--bootstrap-server", cluster.bootstrap)
+    options = ("--allow-changes", "--interval", "1", "--port", str(free_port()))
+    with ExitStack() as tabs:
+        with running_monitor(tmp_path, *options, "--context", "staging", "--also", "prod") as url:
+            editor = MonitorPage(tabs.enter_context(open_tab(browser, url)))
+            menu = editor.page.get_by_label("Cluster", exact=True)
+            menu.press("ArrowDown")
+            menu.press("Tab")
+            expect(menu).to_have_value("staging")
+            editor.go("topic", name=topic)
+            editor.preview("Add partitions", {"Total partitions": "3"})
+            set_context("staging", "--protected")
+            editor.press("Add partitions")
+            expect(editor.dialog.locator(".outcome")).to_have_text("Failed")
+            expect(editor.page.get_by_role("banner")).to_contain_text("protected")
+            editor.fill({"Context name": "staging"})
+            editor.change("Preview")
+        with running_monitor(tmp_path, *options, "--context", "prod") as url:
+            editor.shows("This page is for staging", "the monitor now shows prod")
 
 
 def test_viewer_cannot_make_changes_and_editor_changes_are_audited(browser, cluster, tmp_path) -> None:

@@ -45,10 +45,11 @@ def test_undoing_a_topic_deletion_restores_the_topic_with_its_configs(editor, cl
     produce(cluster.bootstrap, topic, [b"1", b"2"])
     editor.go("topic", name=topic)
     editor.change("Change max.message.bytes", {"New value": "2MB"}, preview="max.message.bytes: ")
-    editor.change("Delete topic", preview="It has 2 records.")
+    editor.change("Delete topic", preview="2 records")
     expect(editor.main.get_by_role("heading", level=1)).to_have_text("Topics")
     expect(editor.row("Topics", topic)).to_have_count(0)
     editor.undo_last("2 partitions, replication factor 1, max.message.bytes=2000000")
+    expect(editor.main.get_by_role("row").filter(has_text=f"--delete --topic {topic}")).to_contain_text("undone")
     editor.go("topic", name=topic)
     editor.shows("2.0 MB (2000000)")
 
@@ -65,6 +66,7 @@ def test_a_shorter_retention_shows_what_it_deletes_and_can_be_reset(editor, clus
     expect(editor.preview("Change retention.ms", {"New value": "1h"})).to_contain_text("older than 1h: 3 now")
     expect(editor.dialog).to_contain_text("-> 1h")
     editor.confirm()
+    expect(editor.main.get_by_role("button", name="Change retention.ms")).to_be_focused()
     editor.change("Reset retention.ms", preview="1h -> not set")
     expect(editor.row("Configs", "The age at which a segment is deleted")).to_contain_text("7d (604800000)")
 
@@ -96,6 +98,9 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
     expect(editor.dialog.get_by_role("radio", checked=True)).to_have_count(0)
     editor.press("Close")
     editor.change("Reset offsets", {"a time": True, "Time": "2026-01-31 15:00"}, preview="3 -> 1, repeats 2 records")
+    expect(editor.preview("Reset offsets", {"a time": True, "Time": "yesterday 23:30"})).to_contain_text("1 -> 4")
+    editor.press("Cancel")
+    editor.press("Close")
     editor.change(
         "Reset offsets", {"an offset": True, "Offset": "2", "Topic": topic, "Partitions": "0"}, preview="skips 1"
     )

@@ -8,8 +8,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from kcli.doctor.model import Finding
 from kcli.errors import UsageError
 from kcli.monitor.forms import cluster, configs, dead_letters, groups, security, topics
-from kcli.monitor.forms.command import Fields, FormCommand
+from kcli.monitor.forms.command import Fields, FormCommand, text
 from kcli.text import shell_commands
+from kcli.topics.plan.selection import LEGAL
 
 FORMS: Mapping[str, Callable[[Fields], FormCommand]] = {
     **topics.FORMS,
@@ -32,7 +33,8 @@ def form_command(fields: Fields) -> FormCommand:
     command = build_command(fields)
     if any("\0" in word for word in command.words):
         raise UsageError("A command line cannot contain the character U+0000")
-    return command
+    topics = (text(fields, "topic"), text(fields, "origin"), *command.topics)
+    return command._replace(topics=tuple(filter(LEGAL.fullmatch, topics)))
 
 
 def fix_command(findings: Iterable[Finding], line: str, cluster_options: Sequence[str]) -> FormCommand:

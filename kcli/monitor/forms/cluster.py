@@ -15,6 +15,7 @@ from kcli.monitor.forms.command import (
     rate_text,
     text,
     topic_name,
+    without_per_second,
 )
 
 ENTRY = re.compile(r"[0-9][0-9-]*")
@@ -22,6 +23,11 @@ ENTRY = re.compile(r"[0-9][0-9-]*")
 UNDO_COMMANDS = {
     **{tool: (tool, "undo") for tool in ("topics", "configs", "acls", "consumer-groups", "features")},
     "reassign-partitions": ("reassign", "rollback", "--watch"),
+}
+
+THROTTLE_WORDS = {
+    "auto": "The throttle adapts to the cluster's traffic.",
+    **dict.fromkeys(("none", "-1"), "Replication is not throttled."),
 }
 
 
@@ -51,11 +57,13 @@ def _reassignment(words: Words, fields: Fields) -> FormCommand:
 
 def throttled(command: FormCommand, fields: Fields) -> FormCommand:
     """Add --throttle to a reassignment command, if the form's `throttle` field is set."""
-    rate = text(fields, "throttle")
+    rate = without_per_second(text(fields, "throttle"))
     if not rate:
         return command
-    meaning = (f"Replication is throttled to {rate_text(byte_count(rate))}.",)
-    return command._replace(words=(*command.words, *option("--throttle", rate)), meaning=meaning)
+    if rate.lower() not in THROTTLE_WORDS and byte_count(rate) <= 0:
+        raise UsageError("The throttle must be above 0. For no throttle, enter none")
+    meaning = THROTTLE_WORDS.get(rate.lower()) or f"Replication is throttled to {rate_text(byte_count(rate))}."
+    return command._replace(words=(*command.words, *option("--throttle", rate)), meaning=(meaning,))
 
 
 def _stop_moves(fields: Fields) -> FormCommand:

@@ -92,7 +92,8 @@ def _copy_configs(fields: Fields) -> FormCommand:
     topics = topic_name(fields), topic_name(fields, "to")
     if any(topic.startswith("-") for topic in topics):
         raise UsageError("Configs cannot be copied from or to a topic whose name begins with '-'")
-    return previewed(("configs", "copy", *topics), f"Change the configs of {topics[1]}?", confirmed=("--yes",))
+    command = previewed(("configs", "copy", *topics), f"Change the configs of {topics[1]}?", confirmed=("--yes",))
+    return command._replace(topics=topics[1:])
 
 
 FORMS = {

@@ -23,7 +23,13 @@ def dead_letter_options(fields: Fields) -> Words:
 
 def _replay(fields: Fields) -> FormCommand:
     flags = (f"--{name}" for name in ("again", "overwrite") if fields.get(name))
-    words = ("dead-letters", "replay", *dead_letter_options(fields), *option("--max", number(fields, "max")), *flags)
+    words = (
+        "dead-letters",
+        "replay",
+        *dead_letter_options(fields),
+        *option("--max", number(fields, "max", unlimited="all")),
+        *flags,
+    )
     return FormCommand(words, can_undo=False)
 
 

@@ -14,11 +14,21 @@ from kcli.monitor.forms.command import (
     text,
     topic_name,
 )
+from kcli.text.parse_timestamps import parse_timestamp
 
 
 def _reset(fields: Fields) -> FormCommand:
+    if fields.get("to") == "time" and not _is_kafka_time(time := point_in_time(fields, "time", "Enter a time")):
+        topic = _scope(fields) if text(fields, "topic") else ()
+        return FormCommand(("groups", "reset", *_group(fields), *topic, *option("--to", time)), resets=fields["group"])
     words = ("consumer-groups", "--reset-offsets", *_group(fields), *_scope(fields), *_target(fields), "--execute")
     return FormCommand(words, resets=fields["group"])
+
+
+def _is_kafka_time(time: str) -> bool:
+    """Whether --to-datetime takes this time. Only `groups reset` takes 09:00 or yesterday."""
+    timestamp = parse_timestamp(time, 0)
+    return timestamp is not None and not timestamp.is_informal
 
 
 def _target(fields: Fields) -> Words:
@@ -39,7 +49,7 @@ def _target(fields: Fields) -> Words:
 def _scope(fields: Fields) -> Words:
     if not text(fields, "topic"):
         return ("--all-topics",)
-    partitions = re.findall(r"[^\s,]+", fields.get("partitions", ""))
+    partitions = re.findall(r"[^\s,]+", text(fields, "partitions").lower().removesuffix("all"))
     if not all(map(str.isdecimal, partitions)):
         raise UsageError("Enter the numbers of the partitions: 3, or 0, 1")
     return option("--topic", topic_name(fields) + (f":{','.join(partitions)}" if partitions else ""))

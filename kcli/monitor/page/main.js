@@ -1,10 +1,10 @@
 // Shows the view that the address names, and refreshes it after each poll and after each change.
-import { addressOf, currentCluster, currentView, parameter } from "./shared/address.js";
+import { addressOf, currentView, parameter } from "./shared/address.js";
 import { CHANGED } from "./shared/change.js";
 import { el, show, visibleText } from "./shared/dom.js";
 import { formatTimeOfDay } from "./shared/format.js";
-import { RequestError, failureText, getJson, session, shownCluster, storeKey } from "./shared/requests.js";
-import { badge, heading } from "./shared/widgets.js";
+import { RequestError, SESSION_CHANGED, failureText, getJson, pinCluster, refreshSession, session, shownCluster, storeKey } from "./shared/requests.js";
+import { badge, button, heading } from "./shared/widgets.js";
 import { alerts } from "./views/alerts.js";
 import { broker } from "./views/broker.js";
 import { brokers } from "./views/brokers.js";
@@ -22,13 +22,14 @@ import { topics } from "./views/topics.js";
 
 // A view adds its elements to a root element, and returns some of these functions:
 //   update  shows the last poll; it gets the state of the overview
-//   load    asks the cluster for more: at the start, and after a change
+//   load    asks the cluster for more: at the start, after a change, and when a broker or the controller comes or goes
+//   retry   replaces `load` in the last case
 //   close   ends what it has started
 const VIEWS = new Map(Object.entries({ "": overview, topics, topic, records, "dead-letters": deadLetters, groups, group, brokers, broker, cluster, security, sql, changes, alerts, moves: cluster }));
 const MENU_ENTRY = { topic: "topics", records: "topics", "dead-letters": "topics", group: "groups", broker: "brokers", moves: "cluster" };
 const RETRY_S = 1; // until the first poll has ended
-const FORBIDDEN = 403;
 const NOT_FOUND = 404;
+const LASTING_ERRORS = [403, NOT_FOUND, 409]; // of the overview: the page lacks the key, or is for another cluster
 const byId = (id) => document.getElementById(id);
 
 let view = {};
@@ -36,6 +37,7 @@ let timer = 0;
 let refreshCount = 0;
 let hasState = false; // whether a poll has succeeded
 let isLoaded = false;
+let nodes = ""; // which of them answered in the last poll
 let replacedBy = null; // "findings" or "missing", while that is shown in place of the view
 
 function showView() {
@@ -54,34 +56,48 @@ function showView() {
   refresh();
 }
 
-const missing = (message) => [heading(message), el("a", { href: hasState ? "#/" : "/" }, "Go to the overview")];
+const missing = (message) => [heading(message), el("a", { href: "#/" }, "Go to the overview")];
 
 async function refresh() {
   clearTimeout(timer);
   const thisRefresh = ++refreshCount;
   let waitS = RETRY_S;
+  let state = null;
   try {
-    const state = await getJson("overview");
+    await refreshSession();
+    state = await getJson("overview");
     if (thisRefresh !== refreshCount) return;
+    pinCluster("id", state.clusterId);
     hasState = true;
     if (replacedBy === "findings") return showView();
     waitS = state.intervalSeconds;
     showStatus(state);
+    const earlierNodes = nodes;
+    nodes = JSON.stringify([!state.trouble, state.controllersAnswer, state.brokers.map(({ alive }) => alive)]);
     if (!isLoaded) view.load?.();
+    else if (nodes !== earlierNodes && !state.trouble) (view.retry ?? view.load)?.();
     isLoaded = true;
     await view.update?.(state);
     if (thisRefresh === refreshCount && replacedBy === "missing") return showView();
   } catch (error) {
     if (thisRefresh !== refreshCount) return;
+    if (!state && LASTING_ERRORS.includes(error.status)) return showDeadEnd(error);
     if (error instanceof RequestError) await showFailure(error);
     else reportError(error);
   }
   if (thisRefresh === refreshCount && !document.hidden) timer = setTimeout(refresh, 1000 * Math.max(RETRY_S, waitS));
 }
 
+// Asking again would not help.
+function showDeadEnd({ message, status }) {
+  view.close?.();
+  byId("light").className = "light";
+  byId("light").ariaLabel = "Health: unknown";
+  replaceView("missing", status === NOT_FOUND ? [heading(message), el("a", { href: "/" }, "Go to the overview")] : heading(message, button("Reload", () => location.reload())));
+}
+
 async function showFailure(error) {
   if (error.status === NOT_FOUND) return replaceView("missing", missing(error.message));
-  if (error.status === FORBIDDEN) return replaceView("missing", heading(error.message));
   // If no poll has ever succeeded, the findings of kcli doctor say why.
   const checks = hasState || !error.status ? null : await getJson("findings").catch(() => null);
   if (!checks?.findings.length) return showError(error.message);
@@ -104,6 +120,7 @@ function showStatus(state) {
   const subject = parameter("name") || document.querySelector("header [aria-current]")?.textContent;
   document.title = visibleText(`${level === "good" ? "" : "⚠ "}${subject ? `${subject} · ` : ""}${shownCluster()?.title ?? ""} · kcli monitor`);
   if (trouble) showError(`The cluster has not answered since ${formatTimeOfDay(state.troubleSince)}: ${trouble.message}. The data below is older.`);
+  else if (!state.controllersAnswer) showError("No active controller responds. Leaders and in-sync replicas are unknown, and changes may time out.");
   else if (notKept) showError(`The history cannot be written: ${notKept.message}`);
   else if (notTold) showError(notTold.message);
   else byId("trouble").hidden = true;
@@ -120,23 +137,33 @@ function hueOf(name) {
   return 60 + 40 * [...name].reduce((sum, character) => (31 * sum + character.codePointAt(0)) % 7, 0);
 }
 
+// Keys also change a closed menu, so a choice that they have made needs Enter.
+function clusterMenu(clusters) {
+  const current = shownCluster().name;
+  const menu = el("select", { class: "cluster", "aria-label": "Cluster" }, clusters.map(({ name, title }) => el("option", { value: name, selected: name === current }, title)));
+  const open = () => menu.value !== current && location.assign(`/?${new URLSearchParams({ cluster: menu.value })}${addressOf(MENU_ENTRY[currentView()] ?? currentView())}`);
+  let isBrowsing = false;
+  menu.addEventListener("keydown", ({ key, altKey }) => {
+    isBrowsing = key !== "Enter" && key !== " " && !altKey; // these open the list
+    if (key === "Enter") open();
+  });
+  menu.addEventListener("pointerdown", () => (isBrowsing = false));
+  menu.addEventListener("change", () => isBrowsing || open());
+  menu.addEventListener("blur", () => (menu.value = current));
+  return menu;
+}
+
+const keepView = ({ target }) => (target.href = `/sign-in${location.search}${location.hash}`);
+
 // The cluster, with a menu if the monitor shows several, and what the user may do.
-async function showSession() {
-  try {
-    Object.assign(session, await getJson("session"));
-  } catch {
-    return setTimeout(showSession, 1000 * RETRY_S); // `refresh` shows why
-  }
+function showSession() {
   const { clusters, user, readOnly, mark, canSignIn } = session;
   document.documentElement.style.setProperty("--cluster-hue", hueOf(shownCluster().title));
-  const switchCluster = ({ target }) =>
-    location.assign(`/?${new URLSearchParams({ cluster: target.value })}${addressOf(MENU_ENTRY[currentView()] ?? currentView())}`);
-  const options = clusters.map(({ name, title }) => el("option", { value: name, selected: name === currentCluster }, title));
   byId("session").replaceChildren(
-    clusters.length > 1 ? el("select", { class: "cluster", "aria-label": "Cluster", onchange: switchCluster }, options) : el("b", { class: "cluster", title: clusters[0].description }, clusters[0].title),
+    clusters.length > 1 ? clusterMenu(clusters) : el("b", { class: "cluster", title: clusters[0].description }, clusters[0].title),
     mark ? el("b", { class: `mark ${mark.level}`, title: mark.level === "protected" ? "Changes need the name of the context." : failureText(readOnly) }, mark.level) : "",
     el("span", { title: readOnly && failureText(readOnly) }, user?.name, " ", readOnly && mark?.level !== "read-only" && badge("neutral", "read-only")),
-    canSignIn ? el("a", { href: "/sign-in" }, "Sign in as editor") : "",
+    canSignIn ? el("a", { href: "/sign-in", onclick: keepView }, "Sign in as editor") : "",
   );
 }
 
@@ -150,6 +177,7 @@ addEventListener("hashchange", () => {
   if (location.hash.startsWith("#key=")) return location.reload();
   for (const dialog of document.querySelectorAll("dialog")) dialog.close();
   showView();
+  scrollTo(0, 0);
   byId("view").querySelector("h1")?.focus({ preventScroll: true }); // screen readers announce the new view
 });
 addEventListener("keydown", focusFilter);
@@ -160,5 +188,6 @@ document.addEventListener(CHANGED, () => {
 document.addEventListener("visibilitychange", () => (document.hidden ? clearTimeout(timer) : refresh()));
 byId("skip").onclick = () => byId("view").focus();
 storeKey();
-await showSession();
+document.addEventListener(SESSION_CHANGED, showSession);
+await refreshSession().catch(() => null); // `refresh` shows why, and tries again
 showView();

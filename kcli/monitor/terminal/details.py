@@ -25,6 +25,7 @@ def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]
         + (", ".join(str(partition) for partition in member.assignment) or "no partitions")
         for member in (described.members if described else ())
     ]
+    no_members = "It has no members." if described else "Its members are unknown."
     unlimited = window._replace(lines=None)
     shown = group_lag._replace(group=printable(group_lag.group))
     return [
@@ -32,7 +33,7 @@ def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]
         "",
         *lag.partitions([shown], _local_time, unlimited).splitlines(),
         "",
-        *text.wrapped(["MEMBERS", *map(printable, members)] if members else ["It has no members."], window),
+        *text.wrapped(["MEMBERS", *map(printable, members)] if members else [no_members], window),
     ]
 
 

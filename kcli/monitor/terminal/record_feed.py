@@ -66,7 +66,9 @@ class RecordFeed:
     @property
     def problem(self) -> str:
         """Return the record search's error or its notice about skipped data; empty if there is neither."""
-        return printable(self._current.problem) if self._current else ""
+        if self._current is None:
+            return ""
+        return printable(" ".join([self._current.problem, *self._current.progress.get("troubles", ())]).strip())
 
     def start(self, cluster: MonitoredCluster, selection: Selection, leaderless: Collection[int]) -> None:
         self.stop()

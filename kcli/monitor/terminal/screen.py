@@ -142,7 +142,7 @@ class Screen:
 
     def _group_lines(self, name: str) -> list[str]:
         state = self._poll_loop.current_state()
-        group = next((group for group in state.groups if group.group == name), None)
+        group = state.group(name)
         return details.group(state, group, self._window()) if group else ["The group no longer exists."]
 
     def _read(self, selection: Selection) -> None:
@@ -161,6 +161,8 @@ class Screen:
         if state is None:
             findings = views.findings(self._poll_loop.doctor_loop.result, self._cluster.cluster_options, window)
             return errors, findings if error else ["The first poll is running."]
+        if self._view == GROUPS and state.poll.lacks_groups:
+            errors += text.wrapped([f"warning   Groups may be missing: {text.NO_COORDINATOR}."], window)
         if self._opened:
             return errors, self._opened()
         lines = self._view_lines(state, window._replace(lines=(window.lines or 0) - len(errors)))

@@ -19,7 +19,7 @@ def overview(
 ) -> list[str]:
     """Return the overview screen: health summary, worst finding and traffic, then as many brokers and groups as fit."""
     problems = health_summary.problems(doctor_result.findings) if doctor_result else []
-    has_own_headline = not problems or health_summary.outage(state.poll)
+    has_own_headline = not problems or health_summary.outage(state)
     headline = [health_summary.summary(state, doctor_result and doctor_result.findings)] if has_own_headline else []
     finding = text.wrapped(doctor.finding_lines(problems[0], cluster_options), window) if problems else []
     lines = [*text.wrapped(headline, window), *_cut(finding, MAX_FINDING_LINES, "view 5 has all findings")]
@@ -37,7 +37,7 @@ def brokers(state: ClusterState) -> list[str]:
         (
             f"{broker['id']}{' (controller)' if broker['id'] == leader else ''}",
             "up" if broker["alive"] else "down",
-            *(f"{broker[field]:,}" for field in ("leads", "replicas", "replicasOutOfSync")),
+            *(_count(broker[field]) for field in ("leads", "replicas", "replicasOutOfSync")),
             text.format_bytes(total(directory["usedBytes"] for directory in broker["directories"] or ())),
             *(text.format_bytes(broker[field]) for field in ("bytesInPerSecond", "bytesOutPerSecond")),
         )
@@ -53,14 +53,15 @@ def topics(state: ClusterState, names: Sequence[str], window: Window) -> list[st
     for name in names:
         partitions = by_name[name].partitions
         rates = state.topics[name]
-        unhealthy = sum(
-            partition.leader is None or health_summary.is_out_of_sync(partition) for partition in partitions
+        without_leader, out_of_sync = state.partition_counts[name]
+        in_sync = (
+            None if without_leader is None or out_of_sync is None else len(partitions) - without_leader - out_of_sync
         )
         rows.append(
             (
                 name if len(name) <= width else f"{name[: width // 2 - 1]}…{name[-(width // 2) :]}",
-                f"{len(partitions) - unhealthy} of {len(partitions)}",
-                "-" if rates.records is None else f"{rates.records:,}",
+                f"{_count(in_sync)} of {len(partitions)}",
+                _count(rates.records),
                 text.format_bytes(rates.size),
                 lag.rate(rates.records_in),
             )
@@ -73,6 +74,10 @@ def findings(doctor_result: DoctorResult | None, cluster_options: Sequence[str],
         return ["The checks are still running."]
     lines = [line for finding in doctor_result.findings for line in doctor.finding_lines(finding, cluster_options)]
     return text.wrapped([*lines, *doctor_result.unknown], window) or ["The checks have found no problems."]
+
+
+def _count(number: int | None) -> str:
+    return "-" if number is None else f"{number:,}"
 
 
 def _cut(lines: Sequence[str], max_lines: int, where: str) -> list[str]:

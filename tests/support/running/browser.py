@@ -44,4 +44,4 @@ def open_tab(browser: Browser, url: str, **context_options: Any) -> Iterator[Pag
         page.on("request", lambda request: request.url.startswith(origin) or complaints.append(request.url))
         page.goto(url)
         yield page
-    assert complaints == []
+    assert complaints == [], complaints

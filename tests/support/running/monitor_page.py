@@ -27,7 +27,7 @@ def running_monitor(directory: Path, *options: str) -> Iterator[str]:
         "HOME": str(directory),
         "USER": "operator",
     }
-    line = [sys.executable, "-u", "-m", "kcli", "monitor", "--port", "0", *options]
+    line = [sys.executable, "-u", "-m", "kcli", "monitor", *options, *(() if "--port" in options else ("--port", "0"))]
     with subprocess.Popen(line, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=environment) as process:
         try:
             assert process.stdout

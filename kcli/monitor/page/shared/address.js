@@ -16,7 +16,8 @@ export function addressOf(view, values = {}) {
 }
 
 // Change parameters of the current view. remember: whether Back returns to the address before this change.
-export function setParameters(changes, { remember = false } = {}) {
-  const address = addressOf(currentView(), { ...Object.fromEntries(parameters()), ...changes });
+// only: whether the other parameters are dropped.
+export function setParameters(changes, { remember = false, only = false } = {}) {
+  const address = addressOf(currentView(), { ...(only ? {} : Object.fromEntries(parameters())), ...changes });
   if (address !== location.hash) history[remember ? "pushState" : "replaceState"](null, "", address);
 }

@@ -1,9 +1,9 @@
 // The dialog of every change. Its form stands for a kcli command, which is shown while the user types. The monitor runs
 // the command's preview, and the change only after the user has answered its question.
 import { currentView } from "./address.js";
-import { el, newId, show } from "./dom.js";
+import { el, newId, rememberFocus, show } from "./dom.js";
 import { formFields } from "./form.js";
-import { failureText, postJson, session, shownCluster } from "./requests.js";
+import { SESSION_CHANGED, failureText, postJson, refreshSession, session, shownCluster } from "./requests.js";
 import { badge, button, commandLine, note } from "./widgets.js";
 
 const STATUS_INTERVAL_MS = 150;
@@ -17,26 +17,28 @@ export const STATES = {
   failed: ["critical", "Failed"],
   declined: ["neutral", "Cancelled"],
   stopped: ["warning", "Stopped"],
-  started: ["warning", "Result unknown"],
+  unknown: ["warning", "Result unknown"],
 };
 
 // A change has a `title`, which is also that of the button that confirms it, and:
 //   fields  the name of the form as `form`, and values that the user does not type
 //   inputs  as for formFields; without any, the preview begins at once
+//   derive  a function of the inputs' values and their first values, which returns fields that replace them
 //   about   what the user should know first
 //   danger  whether something is lost
 //   folds   the states in which the command's output is folded away, because it is in Kafka's technical words
 //   reword  a function of the command's output: the text that is shown instead
 //   after   a function of the output: what else is shown when it is done
 //   next    a function of the form's values: the address to go to when it is done and the dialog is closed
-export const openChange = (change) => new ChangeDialog(withContextName(change)).begin();
+export const openChange = (change) => new ChangeDialog(change).begin();
 
 // A protected cluster is changed only by a user who types the name of its context.
-function withContextName(change) {
-  if (!session.mark || session.readOnly) return change;
-  const input = { name: "contextName", title: "Context name", help: `This cluster is protected. To change it, type ${session.mark.context}.` };
-  return { ...change, inputs: [...(change.inputs ?? []), input] };
-}
+const CONTEXT_NAME = {
+  name: "contextName",
+  title: "Context name",
+  help: () => session.mark && `This cluster is protected. To change it, type ${session.mark.context}.`,
+  showIf: () => session.mark && !session.readOnly,
+};
 
 // A button that opens a change. change: a function that returns it, when the button is pressed
 export const changeButton = (title, change, attributes) => button(title, () => openChange({ title, ...change() }), attributes);
@@ -51,8 +53,12 @@ class ChangeDialog {
     this.change = change;
     this.view = currentView(); // in which it was opened
     this.status = null; // of the command, once it was started
-    const inputs = (change.inputs ?? []).filter(({ kind }) => kind !== "password" || !session.readOnly);
-    this.form = formFields(inputs, () => this.showLine());
+    this.restoreFocus = rememberFocus();
+    const inputs = (change.inputs ?? []).map((input) => (input.kind === "password" ? { ...input, showIf: () => !session.readOnly } : input));
+    this.form = formFields([...inputs, CONTEXT_NAME], () => this.showLine());
+    this.firstValues = this.form.values();
+    this.onSessionChange = () => this.buttonsState === "form" && !this.fieldset.disabled && this.showForm(...this.formResult);
+    document.addEventListener(SESSION_CHANGED, this.onSessionChange);
     this.fieldset = el("fieldset", {}, this.form.root);
     this.line = el("div", { class: "command" });
     this.meaning = el("div", { class: "meaning", "aria-live": "polite" });
@@ -71,21 +77,32 @@ class ChangeDialog {
   }
 
   get values() {
-    return { ...this.change.fields, ...this.form.values() };
+    const values = this.form.values();
+    return { ...this.change.fields, ...values, ...this.change.derive?.(values, this.firstValues) };
+  }
+
+  get hasInputs() {
+    return Boolean(this.change.inputs?.length || CONTEXT_NAME.showIf());
   }
 
   begin() {
     this.showForm();
     this.showLine();
-    if (!session.readOnly && !this.change.inputs?.length) this.start();
+    refreshSession().catch(() => null); // the other requests show the error
+    if (!session.readOnly && !this.hasInputs) this.start();
   }
 
   async showLine() {
     const values = this.values;
     const { line, missing, meaning = [] } = await postJson("line", { ...values, password: "" }).catch((error) => ({ missing: error.message }));
     if (JSON.stringify(values) !== JSON.stringify(this.values)) return; // the user has typed more in the meantime
-    show(this.line, line ? commandLine(line) : note(missing));
+    this.missing = missing;
+    show(this.line, line ? commandLine(line) : !this.repeatsError && note(missing));
     if (!this.fieldset.disabled) this.showMeaning(meaning);
+  }
+
+  get repeatsError() {
+    return Boolean(this.missing) && this.result.textContent.includes(this.missing);
   }
 
   showMeaning(sentences) {
@@ -93,10 +110,15 @@ class ChangeDialog {
   }
 
   showForm(...result) {
+    this.formResult = result;
     this.fieldset.disabled = false;
+    this.form.adapt();
+    this.result.replaceChildren();
     if (session.readOnly) show(this.result, note(`Copy the command to run it in a terminal. ${failureText(session.readOnly)}`));
     else show(this.result, result);
-    const preview = el("button", { type: "submit", class: "primary" }, this.change.inputs?.length ? "Preview" : "Try again");
+    if (this.repeatsError) show(this.line);
+    const preview = el("button", { type: "submit", class: "primary" }, this.hasInputs ? "Preview" : "Try again");
+    this.buttonsState = null;
     this.showButtons("form", this.closeButton(), !session.readOnly && preview);
     if (result.length) this.dialog.scrollTo(0, this.dialog.scrollHeight);
   }
@@ -106,8 +128,8 @@ class ChangeDialog {
     if (this.buttonsState === state) return;
     this.buttonsState = state;
     this.buttons.replaceChildren(...buttons.filter(Boolean));
-    if (state !== "form" || !this.change.inputs?.length) this.buttons.firstChild.focus();
-    else this.fieldset.querySelector("input, select, textarea")?.focus();
+    const field = state === "form" && this.fieldset.querySelector(".field:not([hidden]) :is(input, select, textarea)");
+    (field || this.buttons.firstChild).focus();
   }
 
   closeButton() {
@@ -116,6 +138,7 @@ class ChangeDialog {
 
   start() {
     this.startedValues = this.values;
+    this.isOwn = true;
     this.fieldset.disabled = true;
     this.send("run", this.startedValues);
   }
@@ -125,14 +148,26 @@ class ChangeDialog {
     const request = (this.lastRequest = Symbol());
     try {
       const status = await postJson(endpoint, fields);
-      if (request === this.lastRequest) this.showStatus(status);
+      if (request !== this.lastRequest) return;
+      if (endpoint === "stop" && status.id !== fields.id) this.showCancellation();
+      this.showStatus(status);
     } catch (error) {
       if (request !== this.lastRequest) return;
       const message = el("p", { class: "trouble" }, error.message);
-      if (endpoint === "run") return this.showForm(message);
+      if (endpoint === "run") {
+        refreshSession().catch(() => null); // the context may have become protected
+        return this.showForm(message);
+      }
       show(this.result, message);
       this.showButtons("error", this.closeButton(), button("Show the command", () => this.send("status", { id: fields.id })));
     }
+  }
+
+  // Stop has started a second command, which cancels the reassignments of the first.
+  showCancellation() {
+    this.change = { ...this.change, confirm: "Stop reassignments", danger: true };
+    this.startedValues = null;
+    this.isOwn = true;
   }
 
   showStatus(status) {
@@ -147,7 +182,7 @@ class ChangeDialog {
     const isFolded = printed && this.change.folds?.includes(state);
     const text = isFolded ? el("details", {}, el("summary", { class: "quiet" }, "Command output"), printed) : printed;
     const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));
-    const canEdit = this.startedValues && this.change.inputs?.length;
+    const canEdit = this.startedValues && this.hasInputs;
     if (state === "declined" && this.startedValues) return canEdit ? this.showForm() : this.dialog.close();
     if (state === "failed" && this.startedValues && !status.undo) return this.showForm(text, outcome);
     show(this.result, text, state === "done" && this.change.after?.(output), outcome);
@@ -180,12 +215,15 @@ class ChangeDialog {
 
   // Closing the dialog answers a question with no. A command that is running goes on; the view "Changes" shows it.
   declineIfOwn() {
-    if (this.status?.state === "asking" && this.startedValues) this.send("answer", { id: this.status.id, yes: false });
+    if (this.status?.state === "asking" && this.isOwn) this.send("answer", { id: this.status.id, yes: false });
     this.startedValues = null;
+    this.isOwn = false;
   }
 
   closed() {
     this.dialog.remove();
+    document.removeEventListener(SESSION_CHANGED, this.onSessionChange);
+    if (!document.querySelector("dialog")) this.restoreFocus();
     const isInSameView = currentView() === this.view;
     if (this.status?.state === "done" && this.startedValues && this.change.next && isInSameView) location.hash = this.change.next(this.startedValues);
     if (this.status?.state === "asking") this.declineIfOwn();

@@ -20,6 +20,9 @@ function stuckBadge({ stuckAt = [] }) {
   return [" ", stuckAt.some((partition) => partition.isCertain) ? badge("critical", "stuck") : badge("warning", "may be stuck")];
 }
 
+// state: that of the overview
+export const groupsGap = (state) => (state.totals.groups === null ? "A coordinator does not respond: groups may be missing, and their lag is unknown." : null);
+
 export const GROUP_COLUMNS = [
   { title: "Group", field: "group", cell: (row) => [link("group", row.group), stuckBadge(row)] },
   { title: "State", field: "state", wide: true },
@@ -45,7 +48,7 @@ export function diskUse(directory) {
 }
 
 export const brokerState = (row) => (row.alive ? badge("good", "up") : badge("critical", "down"));
-const outOfSync = (count) => (count ? badge("warning", formatCount(count)) : "0");
+const outOfSync = (count) => (count ? badge("warning", formatCount(count)) : formatCount(count));
 
 export const BROKER_COLUMNS = [
   { title: "Broker", field: "id", cell: (row) => link("broker", row.id) },

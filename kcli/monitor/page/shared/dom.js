@@ -51,5 +51,17 @@ function update(node, fresh) {
   show(node, [...fresh.childNodes]);
 }
 
+// `show` reuses a row's button for another row if their order changes. The function that this returns gives the focus
+// back to the button that has the same label as the one that has it now, or else to the view's heading.
+export function rememberFocus() {
+  const control = document.activeElement;
+  const label = control?.ariaLabel;
+  return () => {
+    if (!label || (control.isConnected && control.ariaLabel === label)) return;
+    const same = [...document.querySelectorAll("main [aria-label]")].find((candidate) => candidate.ariaLabel === label);
+    (same ?? document.querySelector("main h1"))?.focus({ preventScroll: !same });
+  };
+}
+
 let lastId = 0;
 export const newId = () => `id-${++lastId}`;

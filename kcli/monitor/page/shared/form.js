@@ -10,14 +10,15 @@ const HOUR_MS = 3600000;
 //   suggestions  for a text: a list, or a promise of one
 //   value        at the start
 //   hint         shown in an empty field
-//   help         shown below the field
+//   help         shown below the field; a text, or a function that returns one
 //   showIf       a function of the values; a hidden field has no value
-// Returns the element, and a function that returns the values.
+// Returns the element, a function that returns the values, and `adapt`, which evaluates the functions above again.
 export function formFields(inputs, onchange = () => {}) {
   const fields = inputs.map(field);
   const valuesOf = (some) => Object.fromEntries(some.map(({ input, value }) => [input.name, value()]));
   const adapt = () => {
-    for (const { input, root, setChoices } of fields) {
+    for (const { input, root, setChoices, helpElement } of fields) {
+      if (typeof input.help === "function") show(helpElement, input.help());
       root.hidden = input.showIf ? !input.showIf(valuesOf(fields)) : false;
       if (typeof input.choices === "function") setChoices(input.choices(valuesOf(fields)));
     }
@@ -29,6 +30,7 @@ export function formFields(inputs, onchange = () => {}) {
   adapt();
   return {
     root: el("div", { class: "fields", oninput }, fields.map(({ root }) => root)),
+    adapt,
     values: () => valuesOf(fields.filter(({ root }) => !root.hidden)),
   };
 }
@@ -43,7 +45,7 @@ function field(input) {
   control.id = newId();
   const label = isGroup ? el("legend", {}, title) : el("label", { for: control.id }, title);
   const parts = kind === "checkbox" ? [control, label] : [label, control];
-  return { input, value, setChoices, root: el(isGroup ? "fieldset" : "div", { class: `field ${kind}` }, parts, extra, helpElement) };
+  return { input, value, setChoices, helpElement, root: el(isGroup ? "fieldset" : "div", { class: `field ${kind}` }, parts, extra, helpElement) };
 }
 
 const TYPED = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };

@@ -16,6 +16,22 @@ export class RequestError extends Error {
 // cluster; each of the last two may be null.
 export const session = { clusters: [], user: null, mark: null, readOnly: { message: "The monitor has not answered yet" } };
 
+export const SESSION_CHANGED = "kcli-session-changed";
+
+// The `description` and `id` of the cluster, as this page has first seen them. The monitor rejects requests for another.
+const identity = new URLSearchParams();
+
+export function pinCluster(name, value) {
+  if (value && !identity.has(name)) identity.set(name, value);
+}
+
+export async function refreshSession() {
+  const before = JSON.stringify(session);
+  Object.assign(session, await getJson("session"));
+  pinCluster("description", shownCluster().description);
+  if (JSON.stringify(session) !== before) document.dispatchEvent(new Event(SESSION_CHANGED));
+}
+
 export const shownCluster = () => session.clusters.find(({ name }) => name === currentCluster) ?? session.clusters[0];
 
 // Move the key from the address into the browser's storage, so that a copied address does not contain it.
@@ -26,7 +42,7 @@ export function storeKey() {
   history.replaceState(null, "", "#/");
 }
 
-export const failureText = ({ message, advice }) => [message.replace(/\.?$/, "."), advice].filter(Boolean).join(" ");
+export const failureText = ({ message, advice }) => [message.replace(/(?<![.?!])$/, "."), advice].filter(Boolean).join(" ");
 
 const present = (fields) => Object.entries(fields).filter(([, value]) => ![null, undefined, "", false].includes(value));
 
@@ -36,7 +52,7 @@ function noResponse(error) {
 
 async function send(endpoint, query, options) {
   if (currentCluster !== null) query.set("cluster", currentCluster);
-  const headers = { "x-kcli-key": localStorage.getItem(KEY) ?? "", "content-type": "application/json" };
+  const headers = { "x-kcli-key": localStorage.getItem(KEY) ?? "", "x-kcli-cluster": identity.toString(), "content-type": "application/json" };
   // With the origin: a page that was opened with a name and a password in its address may not fetch relative ones.
   const response = await fetch(`${location.origin}/api/${endpoint}?${query}`, { ...options, headers }).catch(noResponse);
   if (response.ok) return response;
@@ -56,6 +72,16 @@ export async function getJson(endpoint, parameters = {}) {
 }
 
 export const postJson = async (endpoint, fields) => (await sendForm(endpoint, fields)).json();
+
+const MAX_LIVE_TABS = 4; // a browser opens six connections to a server, for all its tabs together
+
+// Reserve a connection until `ended` is settled. If there are too many, the oldest reservation gets its `onEvicted` call.
+export async function reserveConnection(ended, onEvicted) {
+  const own = `${Date.now()} ${Math.random()}`;
+  navigator.locks.request(own, () => ended).catch(onEvicted);
+  const others = (await navigator.locks.query()).held.map(({ name }) => name).filter((name) => name !== own);
+  for (const name of others.sort().slice(0, 1 - MAX_LIVE_TABS)) navigator.locks.request(name, { steal: true }, () => {});
+}
 
 // The lines of JSON in a response, as they arrive. A line with `failure` is thrown.
 export async function* streamJson(endpoint, fields, signal) {

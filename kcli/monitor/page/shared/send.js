@@ -20,13 +20,13 @@ function schemaChoices({ schema }) {
   return [...own, ["", "the topic's latest"]];
 }
 
-function contentInputs(name, title, content, kind) {
+function contentInputs(name, title, content, kind, hint) {
   const value = content.as === "schema" && kind === "lines" ? indentJson(content.text) : content.text;
   const rows = Math.min(MAX_ROWS, Math.max(MIN_ROWS, (value ?? "").split("\n").length));
   const choices = schemaChoices(content);
   const hasChoice = (values) => values[`${name}As`] === "schema" && choices.length > 1;
   return [
-    { name, title, kind, rows, value, hint: name === "key" && "none", showIf: (values) => values[`${name}As`] !== "null" },
+    { name, title, kind, rows, value, hint, showIf: (values) => values[`${name}As`] !== "null" },
     { name: `${name}As`, title: `${title} as`, kind: "select", choices: ENCODINGS, value: content.as },
     { name: `${name}Schema`, title: `Schema of the ${name}`, kind: "select", choices, value: choices[0][0], showIf: hasChoice },
   ];
@@ -45,26 +45,37 @@ function editable(content, unsafe) {
   return { as: "base64", text: btoa(bytes.join("")) };
 }
 
-function headerLines({ headers, json }) {
-  const own = headers.filter(({ name }) => !SCHEMA_HEADER.test(name));
-  const isPlain = ({ name, text, as }) => as === "text" && /^[^\s=[][^\s=]*$/.test(name) && /^(\S(.*\S)?)?$/.test(text);
+function headerLines({ headers, json, leftOut = [] }) {
+  const isOwn = (name) => !SCHEMA_HEADER.test(name) && !leftOut.includes(name);
+  const own = headers.filter(({ name }) => isOwn(name));
+  const isPlain = ({ name, text, as }) => as === "text" && /^[^\s=[\\][^\s=\\]*$/.test(name) && /^(\S(.*\S)?)?$/.test(text) && !/\p{Cc}/u.test(name + text);
   if (own.every(isPlain)) return own.map(({ name, text }) => `${name}=${text}`).join("\n");
-  return JSON.stringify(JSON.parse(json).headers.filter(({ key }) => !SCHEMA_HEADER.test(key)));
+  return JSON.stringify(JSON.parse(json).headers.filter(({ key }) => isOwn(key)));
 }
 
-// record: a row of the records' view, or only its `key` and `value`. Its partition counts only in this topic.
+// A key or value that was not edited keeps its bytes. Such a key also keeps its partition, in the same topic.
+const keepUnedited = (topic, record) => (values, first) => {
+  const kept = ["key", "value"].filter((part) => [part, `${part}As`, `${part}Schema`].every((name) => values[name] === first[name]));
+  const keepsPartition = kept.includes("key") && values.topic.trim() === topic && !values.partition.trim();
+  const unsent = Object.fromEntries(kept.map((part) => [part, ""]));
+  return { ...unsent, kept: kept.join(), record: kept.length > 0 && record.json, partition: keepsPartition ? record.partition : values.partition };
+};
+
+// record: a row of the records' view, or only its `key` and `value`. `leftOut` has the names of headers to omit.
 export function openSend(topic, record, about) {
+  const ownPartition = Number.isInteger(record.partition) && `An unedited key stays in partition ${record.partition} of ${topic}.`;
   openChange({
     title: "Produce record",
     about,
     fields: { form: "send" },
     inputs: [
-      ...contentInputs("key", "Key", editable(record.key, /[\r\n]/), "text"),
+      ...contentInputs("key", "Key", editable(record.key, /[\r\n]/), "text", record.json ? null : "none"),
       ...contentInputs("value", "Value", editable(record.value, /\r/), "lines"),
       { name: "headers", title: "Headers", kind: "lines", rows: 2, hint: "source=web", value: record.headers && headerLines(record) },
       topicInput("topic", "Topic", topic),
-      { name: "partition", title: "Partition", hint: "by the key", value: record.partition, showIf: (values) => values.topic.trim() === topic },
+      { name: "partition", title: "Partition", hint: "by the key", help: ownPartition },
     ],
+    derive: record.json && keepUnedited(topic, record),
     after: recordLink,
   });
 }
@@ -81,9 +92,7 @@ export const openSendAgain = (topic, record) =>
 // The form for a dead letter: to where it came from, without the headers that describe its failure.
 export function openRepair(record) {
   const { origin, partition, errorHeaders } = record.letter;
-  const json = JSON.stringify({ headers: JSON.parse(record.json).headers.filter(({ key }) => !errorHeaders.includes(key)) });
-  const headers = record.headers.filter(({ name }) => !errorHeaders.includes(name));
-  openSend(origin, { ...record, partition, headers, json }, "The dead-letter record stays in its topic and does not count as replayed, so a later replay produces the original.");
+  openSend(origin, { ...record, partition, leftOut: errorHeaders }, "The dead-letter record stays in its topic and does not count as replayed, so a later replay produces the original.");
 }
 
 // If the topic has schemas, they are chosen, so that no record is sent that its consumers cannot read.

@@ -1,6 +1,6 @@
 // The table of all views: it can be filtered, sorted and paged, with the keyboard too, and keeps this in the address.
 import { parameter, setParameters } from "./address.js";
-import { el, show } from "./dom.js";
+import { el, rememberFocus, show } from "./dom.js";
 import { UNKNOWN, formatCount } from "./format.js";
 import { getJson } from "./requests.js";
 import { button, note, terminalLines } from "./widgets.js";
@@ -32,9 +32,9 @@ export class Table {
     this.filter.oninput = () => this.change({ find: this.filter.value, from: "" });
     this.pages = el("div", { class: "pages" });
     this.content = el("div", { class: stacked ? "table stacked" : "table" }, note("Loading …"));
-    this.footer = el("div");
+    [this.notice, this.footer] = [el("div"), el("div")];
     const bar = el("div", { class: "bar" }, endpoint ? null : el("h2", {}, title), this.filter, actions, this.pages);
-    this.root = el("section", { "aria-label": title, onkeydown: (event) => this.moveFocus(event) }, bar, this.content, this.footer);
+    this.root = el("section", { "aria-label": title, onkeydown: (event) => this.moveFocus(event) }, bar, this.notice, this.content, this.footer);
   }
 
   get query() {
@@ -49,7 +49,7 @@ export class Table {
 
   change(changes) {
     setParameters(Object.fromEntries(Object.entries(changes).map(([name, value]) => [this.parameterName(name), value])));
-    if (this.endpoint) this.update().catch((error) => this.showReason(error.message));
+    if (this.endpoint) this.changing = this.update().catch((error) => this.showReason(error.message));
     else if (this.rows) this.show(this.rows);
   }
 
@@ -65,16 +65,23 @@ export class Table {
 
   // Show the `rows` of an endpoint that asks the cluster, or why there are none. Returns its response; null after an error.
   async load(endpoint, parameters) {
+    const request = (this.lastRequest = Symbol());
     try {
       const response = await getJson(endpoint, parameters);
+      if (request !== this.lastRequest) return response;
       if (response.rows) this.show(response.rows);
       else this.showReason(response.refused);
       show(this.footer, response.line && response.rows ? terminalLines(response.line) : null);
       return response;
     } catch (error) {
-      this.showReason(error.message);
+      if (request === this.lastRequest) this.showReason(error.message);
       return null;
     }
+  }
+
+  // Why rows may be missing, or null. The next rows are shown with it, and the table is then not called empty.
+  setGap(reason) {
+    this.gap = reason;
   }
 
   showReason(reason) {
@@ -104,11 +111,14 @@ export class Table {
       el("span", { class: "quiet", role: "status" }, total && !this.filter.hidden ? range : ""),
       total > this.pageSize && [pageButton("Previous", query.from - this.pageSize, query.from > 0), pageButton("Next", last, last < total)],
     );
-    if (!rows.length) return show(this.content, note(query.find ? "Nothing matches the filter." : this.empty));
+    show(this.notice, this.gap && el("p", { class: "notice" }, this.gap));
+    if (!rows.length) return show(this.content, !this.gap && note(query.find ? "Nothing matches the filter." : this.empty));
     const columns = this.columns.filter(({ optional, field }) => !optional || (this.rows ?? rows).some((row) => isKnown(row[field])));
     const head = el("thead", {}, el("tr", {}, columns.map((column) => this.columnHeader(column, query))));
     const body = el("tbody", {}, rows.map((row) => el("tr", {}, columns.map((column, index) => cell(column, row, index === 0)))));
+    const restoreFocus = rememberFocus();
     show(this.content, el("table", { "aria-label": this.title }, head, body));
+    restoreFocus();
   }
 
   columnHeader(column, { sort, down }) {
@@ -119,11 +129,22 @@ export class Table {
     return el("th", attributes, column.field ? button(title, onclick) : title);
   }
 
+  rowControls() {
+    return [...this.content.querySelectorAll("tbody tr")].map((row) => row.querySelector("a, button")).filter(Boolean);
+  }
+
+  async openFirstRow() {
+    const changing = this.changing;
+    await changing; // until then, the rows are those of an earlier filter
+    const [first] = this.rowControls();
+    if (changing === this.changing && this.root.isConnected && first instanceof HTMLAnchorElement) first.click();
+  }
+
   // Enter in the filter follows the first row's link. The arrow keys lead from the filter through the rows.
   moveFocus(event) {
-    const controls = [...this.content.querySelectorAll("tbody tr")].map((row) => row.querySelector("a, button")).filter(Boolean);
+    const controls = this.rowControls();
     const isInFilter = event.target === this.filter;
-    if (isInFilter && event.key === "Enter") return controls[0] instanceof HTMLAnchorElement && controls[0].click();
+    if (isInFilter && event.key === "Enter") return this.openFirstRow();
     const position = controls.findIndex((control) => control.closest("tr").contains(event.target));
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (!step || (position < 0 && !isInFilter)) return;

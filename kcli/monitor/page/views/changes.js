@@ -6,16 +6,16 @@ import { session } from "../shared/requests.js";
 import { Table, actionColumn } from "../shared/table.js";
 import { badge, heading, note, rowButton } from "../shared/widgets.js";
 
-const buttons = ({ id, command, hasOutput, undo }) => [
+const buttons = ({ id, command, hasOutput, undo, isUndone }) => [
   hasOutput && !session.readOnly && rowButton("Show", `the output of ${command}`, () => openCommand(id)),
-  undo && rowButton("Undo", command, () => openUndo(undo)),
+  isUndone ? badge("neutral", "undone") : undo && rowButton("Undo", command, () => openUndo(undo)),
 ];
 
 const COLUMNS = [
   { title: "Command", field: "command", cell: (row) => [el("code", {}, row.command), el("small", { class: "narrow" }, `${row.user}, ${formatTime(row.time)}`)] },
   { title: "User", field: "user", cell: (row) => el("span", { class: "user", title: row.address }, row.user), wide: true },
   { title: "Time", field: "time", format: formatTime, number: true, wide: true },
-  { title: "Result", field: "event", cell: (row) => badge(...(STATES[row.event] ?? STATES.started)) },
+  { title: "Result", field: "event", cell: (row) => badge(...(STATES[row.event] ?? STATES.unknown)) },
   actionColumn(buttons),
 ];
 

@@ -39,6 +39,7 @@ export function deadLetters(root) {
   const form = formFields(INPUTS.map((input) => ({ ...input, value: parameter(input.name) })));
   let selection = {};
   let controller = null;
+  let hasFailed = false;
   const replayAll = button("Replay all", () => openReplay(selection), { hidden: true });
   const table = new Table("Dead letters", columns(name, () => selection), { empty: "There are none.", actions: [replayAll], stacked: true });
 
@@ -49,11 +50,14 @@ export function deadLetters(root) {
     replayAll.hidden = true;
     table.showReason("Reading …");
     show(table.footer);
+    hasFailed = false;
     const result = {};
     try {
       for await (const event of streamJson("dead-letters", selection, controller.signal)) Object.assign(result, event);
     } catch (error) {
-      return error.name !== "AbortError" && table.showReason(error.message);
+      if (error.name === "AbortError") return;
+      hasFailed = true;
+      return table.showReason(error.message);
     }
     const hasLetters = result.groups.some(({ origin, exception }) => origin || exception);
     if (hasLetters || !result.count) table.show(result.groups);
@@ -68,5 +72,5 @@ export function deadLetters(root) {
   };
   form.root.append(el("button", { type: "submit", class: "primary" }, "Read"));
   root.append(heading(name), topicTabs(), el("section", {}, el("form", { class: "inline", onsubmit }, form.root)), table.root);
-  return { load, close: () => controller?.abort() };
+  return { load, retry: () => hasFailed && load(), close: () => controller?.abort() };
 }

@@ -97,6 +97,8 @@ export function group(root) {
 
   async function update() {
     details = await getJson("group", { name });
+    partitions.setGap(details.coordinatorAnswers ? null : "Its coordinator does not respond, so its lag is unknown.");
+    members.setGap(details.members === null ? "They are unknown." : null);
     showLag();
     show(stuck, stuckPartitions(details.stuckAt));
     members.show(details.owners);

@@ -1,7 +1,7 @@
 // The overview: the cluster's health with commands that fix problems, its traffic, and the groups that lag the most.
 import { openChange } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
-import { BROKER_COLUMNS, GROUP_COLUMNS } from "../shared/columns.js";
+import { BROKER_COLUMNS, GROUP_COLUMNS, groupsGap } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { countOf, formatBytes, formatCount, formatRate, formatTimeOfDay, formatTraffic, perSecond } from "../shared/format.js";
 import { session } from "../shared/requests.js";
@@ -26,6 +26,7 @@ export function overview(root) {
 
   function update(state) {
     show(health, healthBanner(state), tiles(state));
+    groups.setGap(groupsGap(state));
     groups.show(state.worst);
     show(recent, events(state.changes));
     brokers.show(state.brokers);
@@ -72,17 +73,17 @@ const delay = (ms) => (ms === null ? "" : `delayed by up to ${formatCount(ms)} m
 
 function tiles({ totals, brokers }) {
   const up = brokers.filter((broker) => broker.alive).length;
-  const unhealthy = totals.partitionsWithoutLeader + totals.partitionsOutOfSync;
+  const inSync = totals.partitionsOutOfSync === null ? null : totals.partitions - totals.partitionsWithoutLeader - totals.partitionsOutOfSync;
   const all = `of ${formatCount(totals.partitions)} in ${countOf(totals.topics, "topic")}`;
   return el(
     "div",
     { class: "tiles" },
     tile("Brokers up", `${up} of ${brokers.length}`, "", up < brokers.length ? "critical" : ""),
-    tile("Partitions in sync", formatCount(totals.partitions - unhealthy), all, unhealthy ? "warning" : ""),
+    tile("Partitions in sync", formatCount(inSync), all, inSync === totals.partitions ? "" : "warning"),
     tile("Records in", perSecond(totals.recordsInPerSecond), formatTraffic(totals, "bytesInPerSecond")),
     tile("Records out", perSecond(totals.recordsOutPerSecond), formatTraffic(totals, "bytesOutPerSecond")),
     totals.requestsPerSecond !== null && tile("Requests", perSecond(totals.requestsPerSecond), delay(totals.loopDelayMs)),
-    tile("Lag", formatCount(totals.lag), `records, in ${countOf(totals.groups, "group")}`),
+    tile("Lag", formatCount(totals.lag), totals.groups === null ? "unknown" : `records, in ${countOf(totals.groups, "group")}`),
   );
 }
 

@@ -4,7 +4,7 @@ import { el, show } from "../shared/dom.js";
 import { formFields } from "../shared/form.js";
 import { countOf, formatBytes, formatCount, formatTime, indentJson } from "../shared/format.js";
 import { excerpt, highlighted, textPattern } from "../shared/matches.js";
-import { getJson, streamJson } from "../shared/requests.js";
+import { getJson, reserveConnection, streamJson } from "../shared/requests.js";
 import { openReplay } from "../shared/replay.js";
 import { openRepair, openSend, openSendAgain, sendButton } from "../shared/send.js";
 import { badge, button, copyButton, heading, note, terminalLines, topicTabs } from "../shared/widgets.js";
@@ -51,14 +51,22 @@ export function records(root) {
   form.root.append(el("button", { type: "submit", class: "primary" }, "Search"));
   form.root.querySelector("select").onchange = () => onsubmit();
   root.append(heading(name, sendButton(name)), topicTabs(), el("section", {}, el("form", { class: "inline", role: "search", onsubmit }, form.root)), results);
-  // A record that was sent may belong among the results.
-  const load = () => !search?.isLive && start();
-  return { load, close: () => search?.stop() };
+  // A record that was sent may belong among the results, but a search that the user has continued is not repeated.
+  const load = () => !search?.isLive && !search?.isContinued && start();
+  const resume = () => !document.hidden && search?.isPaused && search.run();
+  const listening = new AbortController();
+  for (const name of ["focus", "visibilitychange"]) addEventListener(name, resume, { signal: listening.signal });
+
+  function close() {
+    listening.abort();
+    search?.stop();
+  }
+  return { load, retry: () => search?.error && search.run(), close };
 }
 
 class Search {
   constructor(selection) {
-    Object.assign(this, { selection, progress: {}, found: 0, notices: new Set(), error: null, line: null, controller: null });
+    Object.assign(this, { selection, progress: {}, earlier: { searched: 0, skipped: 0 }, found: 0, notices: new Set(), error: null, line: null, controller: null });
     this.isLive = selection.order === "live";
     this.isFiltered = Boolean(selection.text || selection.key || selection.header);
     this.pattern = textPattern(selection.text, selection.matchCase);
@@ -85,15 +93,37 @@ class Search {
   async run() {
     this.controller = new AbortController();
     this.error = null;
-    if (this.isLive) this.progress = {};
+    this.isPaused = false;
+    this.isContinued = Boolean(this.progress.cursor);
+    if (this.isLive) {
+      this.earlier = this.liveCounts();
+      this.progress = { cursor: this.progress.cursor };
+    }
     this.showProgress();
+    const reading = this.read();
+    if (this.isLive) reserveConnection(reading, () => this.pause());
+    await reading;
+    this.controller = null;
+    this.showProgress();
+  }
+
+  async read() {
     try {
       for await (const event of streamJson("records", { ...this.selection, cursor: this.progress.cursor }, this.controller.signal)) this.add(event);
     } catch (error) {
       if (error.name !== "AbortError") this.error = error.message;
     }
-    this.controller = null;
-    this.showProgress();
+  }
+
+  // Another tab needs the connection. This one catches up when the user returns to it.
+  pause() {
+    this.isPaused = true;
+    this.stop();
+  }
+
+  liveCounts() {
+    const { searched = 0, skipped = 0 } = this.progress;
+    return { searched: this.earlier.searched + searched, skipped: this.earlier.skipped + skipped };
   }
 
   add({ records: rows, notices = [], line, partial, ...progress }) {
@@ -132,7 +162,7 @@ class Search {
     show(
       this.above,
       el("div", { class: "bar" }, el("span", { role: "status", "aria-busy": String(isRunning) }, account, forgotten), control()),
-      el("div", {}, this.error && el("p", { class: "trouble", role: "alert" }, this.error), [...this.schemaNotices(), ...this.notices].map((text) => el("p", { class: "notice" }, text))),
+      el("div", {}, this.error && el("p", { class: "trouble", role: "alert" }, this.error), [...this.schemaNotices(), ...this.notices, ...((isRunning && this.progress.troubles) || [])].map((text) => el("p", { class: "notice" }, text))),
     );
     show(this.below, el("div", { class: "bar" }, !this.isLive && this.found > 0 && control()), this.line && terminalLines(this.line));
   }
@@ -152,11 +182,12 @@ class Search {
   }
 
   liveAccount(isRunning) {
-    const { searched, skipped } = this.progress;
-    if (searched === undefined) return isRunning ? "Connecting …" : "Stopped.";
+    const { searched, skipped } = this.liveCounts();
+    const stopped = this.isPaused ? "Paused while other tabs are live." : "Stopped.";
+    if (this.progress.searched === undefined) return isRunning ? "Connecting …" : stopped;
     const tooFast = skipped ? `; ${formatCount(skipped)} came too fast to be shown` : "";
     const counts = `${countOf(searched, "new record")}${this.isFiltered ? `, ${formatCount(this.found + skipped)} matching` : ""}${tooFast}.`;
-    return [isRunning ? badge("good", "live") : "Stopped.", " ", counts];
+    return [isRunning ? badge("good", "live") : stopped, " ", counts];
   }
 }
 

@@ -10,17 +10,18 @@ import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { badge, heading, note, rowButton, section, sentence, terminalLines } from "../shared/widgets.js";
 
 const PASSWORD = { name: "password", title: "Password", kind: "password" };
+const MECHANISM = { name: "mechanism", title: "Mechanism", kind: "select", choices: choicesOf(["SCRAM-SHA-512", "SCRAM-SHA-256"]) };
 const PASSWORD_NOTE = "In a terminal, the command reads the password from the file secret.txt.";
 
 const newUser = () => ({
   about: PASSWORD_NOTE,
-  fields: { form: "set-password" },
-  inputs: [{ name: "user", title: "Name" }, PASSWORD, { name: "mechanism", title: "Mechanism", kind: "select", choices: choicesOf(["SCRAM-SHA-512", "SCRAM-SHA-256"]) }],
+  fields: { form: "add-user" },
+  inputs: [{ name: "user", title: "Name" }, PASSWORD, MECHANISM],
 });
 
 const userButtons = ({ user, mechanism }) => [
-  rowButton("Set password", `of ${user}`, () =>
-    openChange({ title: "Set password", about: PASSWORD_NOTE, fields: { form: "set-password", user, mechanism }, inputs: [PASSWORD] })),
+  rowButton("Change password", `of ${user}`, () =>
+    openChange({ title: "Change password", about: PASSWORD_NOTE, fields: { form: "set-password", user }, inputs: [PASSWORD, { ...MECHANISM, value: mechanism }] })),
   rowButton("Delete", `the user ${user}`, () =>
     openChange({ title: "Delete user", about: "Its ACLs and quotas stay.", fields: { form: "delete-password", user, mechanism }, danger: true })),
 ];
@@ -44,7 +45,7 @@ const isForAddress = ({ setting }) => setting === "connection_creation_rate";
 
 const newQuota = () => ({
   about: "Enter (default) instead of a name to set the default quota.",
-  fields: { form: "quota" },
+  fields: { form: "add-quota" },
   inputs: [
     { name: "setting", title: "Quota", kind: "select", choices: Object.entries(QUOTAS).map(([name, [title]]) => [name, title]) },
     { name: "user", title: "User", suggestions: ["(default)"], showIf: (values) => !isForAddress(values) },
@@ -145,7 +146,7 @@ export function security(root) {
     quotas.load("quotas");
     tokens.load("tokens").then((response) => (createToken.hidden = !response?.rows));
     const response = await acls.load();
-    if (!response?.rows) return access || show(question, note("The check requires access to the ACLs."));
+    if (!response?.rows) return access || show(question, note(`The check needs the ACLs, which cannot be listed. ${response?.refused ?? ""}`));
     if (!access) question.replaceChildren((access = accessForm(response.operations)).root);
     access.refresh();
   }

@@ -14,8 +14,8 @@ const HELP =
 const NUMBER = /^-?\d+(\.\d+)?(e[-+]?\d+)?$/;
 
 // Cells are shown as the text that kcli prints, and sorted as numbers if they all are.
-function resultTable(names, rows) {
-  const isNumber = names.map((_, index) => rows.every((row) => row[index] === null || NUMBER.test(row[index])));
+function resultTable({ names, rows }, number, results) {
+  const isNumber = names.map((_, column) => rows.every((row) => row[column] === null || NUMBER.test(row[column])));
   const columns = names.map((title, index) => ({
     title,
     field: `column${index}`,
@@ -23,7 +23,7 @@ function resultTable(names, rows) {
     cell: ({ texts }) => texts[index] ?? el("i", { class: "quiet" }, "null"),
   }));
   const sortKeys = (texts) => texts.map((text, index) => [`column${index}`, isNumber[index] && text !== null ? Number(text) : text]);
-  const table = new Table("Result", columns, { id: "result", pageSize: 100 });
+  const table = new Table(results.length > 1 ? `Result ${number + 1}` : "Result", columns, { id: `result${number || ""}`, pageSize: 100, empty: "No rows." });
   table.show(rows.map((texts) => ({ texts, ...Object.fromEntries(sortKeys(texts)) })));
   return table.root;
 }
@@ -37,25 +37,26 @@ export function sql(root) {
   async function run() {
     controller?.abort();
     const own = (controller = new AbortController());
-    const answer = { line: null, columns: null, rows: [], notices: [] };
+    const answer = { line: null, results: [], notices: [] };
     stop.hidden = false;
     show(status, "Running …");
     const error = await collect(answer, form.values(), own.signal).catch((failure) => failure);
     if (own !== controller) return;
     stop.hidden = true;
     const isStopped = error?.name === "AbortError";
-    show(status, error ? `${isStopped ? "Stopped" : "Failed"}${answer.rows.length ? ": the rows are not complete" : ""}.` : `${countOf(answer.rows.length, "row")}.`);
+    const count = answer.results.reduce((sum, { rows }) => sum + rows.length, 0);
+    show(status, error ? `${isStopped ? "Stopped" : "Failed"}${count ? ": the rows are not complete" : ""}.` : `${countOf(count, "row")}.`);
     show(
       messages,
       error && !isStopped && el("pre", { class: "trouble", role: "alert" }, error.message),
       answer.notices.map((text) => note(text)),
       answer.line && terminalLines(answer.line),
     );
-    result.replaceChildren(answer.columns ? resultTable(answer.columns, answer.rows) : "");
+    result.replaceChildren(...answer.results.map(resultTable));
   }
   const onsubmit = (event) => {
     event.preventDefault();
-    setParameters({ ...form.values(), "result.find": "", "result.sort": "", "result.down": "", "result.from": "" }, { remember: true });
+    setParameters(form.values(), { remember: true, only: true }); // without the order and the filters of earlier results
     run();
   };
   const onkeydown = (event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && onsubmit(event);
@@ -67,10 +68,11 @@ export function sql(root) {
 }
 
 async function collect(answer, fields, signal) {
-  for await (const { line, columns, rows = [], notices = [] } of streamJson("sql", fields, signal)) {
+  for await (const { line, statement = null, columns, rows, notices = [] } of streamJson("sql", fields, signal)) {
     answer.line ??= line;
-    answer.columns ??= columns;
-    answer.rows.push(...rows);
     answer.notices.push(...notices);
+    if (statement === null) continue;
+    answer.results[statement] ??= { names: columns ?? [], rows: [] };
+    answer.results[statement].rows.push(...rows);
   }
 }

@@ -3,7 +3,7 @@ import { aclTable } from "../shared/acls.js";
 import { addressOf, parameter } from "../shared/address.js";
 import { changeButton } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
-import { GROUP_COLUMNS } from "../shared/columns.js";
+import { GROUP_COLUMNS, groupsGap } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { countOf, formatBytes, formatCount, formatRate, formatTraffic, indentJson, perSecond } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
@@ -18,12 +18,17 @@ const CHARTS = [
   { title: "Bytes per second", format: formatBytes, series: [["in", "bytes in"], ["out", "bytes out"]], showIf: (details) => details?.bytesAreCounted },
 ];
 
-const replicas = (row) =>
-  row.replicas.map((broker, index) => [index ? ", " : "", row.isr.includes(broker) ? broker : badge("warning", `${broker} not in sync`)]);
+function replica({ isr, outOfSync }, broker) {
+  if (outOfSync === null || isr.includes(broker)) return broker;
+  return outOfSync.includes(broker) ? badge("warning", `${broker} not in sync`) : badge("neutral", `${broker} copying`);
+}
+
+const replicas = (row) => row.replicas.map((broker, index) => [index ? ", " : "", replica(row, broker)]);
+const leader = (row) => (row.outOfSync === null ? badge("warning", "unknown") : (row.leader ?? badge("critical", "none")));
 
 const partitionColumns = (name) => [
   { title: "Partition", field: "partition", cell: ({ partition }) => el("a", { href: addressOf("records", { name, partition }) }, partition) },
-  { title: "Leader", field: "leader", cell: (row) => row.leader ?? badge("critical", "none") },
+  { title: "Leader", field: "leader", cell: leader },
   { title: "Replicas", field: "replicas", cell: replicas },
   numberColumn("Start", "start", formatCount, { wide: true }),
   numberColumn("End", "end"),
@@ -43,8 +48,9 @@ export function topic(root) {
   root.append(heading(name, sendButton(name), changes.empty, changes.remove), topicTabs(), warning, summary, charts.root);
   root.append(groups.root, settings.root, partitions.root, acls.root, section("Schemas", schemas), commands);
 
-  async function update() {
-    details = await getJson("topic", { name });
+  async function update(state) {
+    details = { ...(await getJson("topic", { name })), groupsGap: groupsGap(state) };
+    groups.setGap(details.groupsGap);
     show(warning, details.warning && el("p", { class: "notice" }, details.warning));
     show(summary, tiles(details));
     groups.show(details.groups);
@@ -78,8 +84,11 @@ function schemaList({ rows, refused }) {
 function changeButtons(name, current) {
   const change = (title, form, more, attributes) =>
     changeButton(title, () => ({ fields: { form, topic: name }, ...more(current() ?? {}) }), attributes);
-  const use = ({ records, groups = [], warning }) =>
-    warning ?? `It has ${countOf(records, "record")}. ${groups.length ? `${countOf(groups.length, "group")} with offsets in it: ${groups.slice(0, 5).map((row) => row.group).join(", ")}.` : "No group consumes it."}`;
+  // The preview counts the records, since the last poll may be out of date.
+  function use({ groups, groupsGap: gap, warning }) {
+    if (warning || gap || !groups) return warning ?? gap ?? "";
+    return groups.length ? `${countOf(groups.length, "group")} with offsets in it: ${groups.slice(0, 5).map((row) => row.group).join(", ")}.` : "No group consumes it.";
+  }
   return {
     addPartitions: change("Add partitions", "add-partitions", ({ partitions }) => ({
       about: `It has ${countOf(partitions, "partition")}. With more, the records of a key may go to another partition than before, so their order can be lost.`,

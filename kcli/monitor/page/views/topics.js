@@ -7,6 +7,7 @@ import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { badge, heading, link } from "../shared/widgets.js";
 
 const health = (row) => {
+  if (row.partitionsOutOfSync === null) return badge("warning", "unknown");
   if (row.partitionsWithoutLeader) return badge("critical", `${row.partitionsWithoutLeader} without leader`);
   return row.partitionsOutOfSync ? badge("warning", `${row.partitionsOutOfSync} out of sync`) : badge("good", "in sync");
 };

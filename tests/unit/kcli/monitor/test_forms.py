@@ -1,5 +1,6 @@
 """The kcli commands that the monitor's forms run."""
 
+import json
 import shlex
 
 import pytest
@@ -34,7 +35,21 @@ EXAMPLES = {
     "reset group=g to=end": "consumer-groups --reset-offsets --group g --all-topics --to-latest --execute",
     "reset group=--yes to=shift shift=-5 topic=a 'partitions=0, 1'": "consumer-groups --reset-offsets --group=--yes "
     "--topic a:0,1 --shift-by=-5 --execute",
+    "reset group=g to=time time=-1h topic=a partitions=all": "consumer-groups --reset-offsets --group g --topic a "
+    "--to-datetime=-1h --execute",
+    "reset group=g to=time time=09:00+02:00": "groups reset --group g --to 09:00+02:00",
+    "balance 'throttle=50MB per second'": "reassign balance --execute --watch --throttle 50MB",
+    "balance throttle=auto": "reassign balance --execute --watch --throttle auto",
+    "balance throttle=-1": "reassign balance --execute --watch --throttle=-1",
+    "replay topic=a max=all": "dead-letters replay --topic a",
+    "add-acl principal=ann may=produce name=a host=any": "acls --add --allow-principal User:ann --topic a --producer",
     "delete-group group=g": "consumer-groups --delete --group g",
+    "add-user 'user=ann ' mechanism=SCRAM-SHA-256": "configs --alter --user ann "
+    "--add-config SCRAM-SHA-256=[password=@./secret.txt]",
+    "add-quota 'user=ann ' setting=request_percentage value=5": "configs --alter --user ann "
+    "--add-config request_percentage=5",
+    "quota 'user=ann ' setting=request_percentage reset=yes": "configs --alter --user ann  "
+    "--delete-config request_percentage",
     "set-password user=ann mechanism=SCRAM-SHA-256 password=sesame": "configs --alter --user ann "
     "--add-config SCRAM-SHA-256=[password=@./secret.txt]",
     "delete-password user=ann mechanism=SCRAM-SHA-256": "configs --alter --user ann --delete-config SCRAM-SHA-256",
@@ -82,6 +97,7 @@ def test_every_form_has_an_example() -> None:
         *("topic-setting topic=a setting=b value=],c=[d", "topic-setting topic=a setting=b=c,d value=e"),
         *("topic-setting topic=a setting=retention.ms value=soon", "send topic=a value={ valueAs=schema"),
         "add-acl principal=ann may=ALLOW kind=TOPIC name=a",
+        *("balance throttle=0", "balance throttle=-5", "reset group=g to=time time=noonish"),
         *("send topic=a value=1 valueAs=schema valueSchema=a.avsc", "replay topic=a offset=96"),
         *("empty-topic topic=a which=old before=500", "reset group=g to=time time=1798283000"),
     ],
@@ -182,3 +198,16 @@ def test_an_acl_is_not_removed_by_a_command_that_selects_another(fields):
 
 def test_an_acl_with_a_space_inside_its_name_is_removed():
     assert "old billing" in form_command(fields_of(REMOVAL) | {"name": "old billing"}).words
+
+
+def test_unedited_parts_of_a_record_keep_their_bytes_and_their_schema_header():
+    schema_header = '{"key":"__value_schema_id","value_base64":"AQI="}'
+    record = f'{{"key":"","value_base64":"AP8=","value_decoded":{{"id":1}},"headers":[{schema_header}]}}'
+    command = form_command(fields_of("send topic=a kept=key,value valueAs=schema") | {"record": record})
+    assert command.stdin == f'{{"key":"","value_base64":"AP8=","headers":[{schema_header}]}}'
+    assert "--schema" not in command.words
+
+
+def test_a_header_keeps_control_characters_that_count_as_whitespace():
+    command = form_command({"form": "send", "topic": "a", "headers": "a = \0\0\0\x1c \r\nb=\0\0\x0c\1"})
+    assert [header["value"] for header in json.loads(command.stdin)["headers"]] == ["\0\0\0\x1c", "\0\0\x0c\1"]

@@ -1,0 +1,73 @@
+"""The target of each form changes between its preview and its confirmation."""
+
+import pytest
+
+from kcli.client.connection import Connection, contexts
+from kcli.errors import UsageError
+from kcli.monitor.audit_log import AuditLog
+from kcli.monitor.command_requests import Editor
+from kcli.monitor.doctor_loop import DoctorLoop
+from kcli.monitor.endpoints import Endpoints
+from kcli.monitor.monitored_cluster import MonitoredCluster
+from kcli.monitor.poll_loop import PollLoop
+from tests.support.fake_admin.world import Script
+from tests.support.waiting import until
+from tests.unit.kcli.monitor.test_forms import EXAMPLES, fields_of
+
+ANN = Editor("ann", "127.0.0.1")
+FORMS = {fields["form"]: fields | {"password": "sesame"} for fields in map(fields_of, EXAMPLES)}
+TOPIC_FORMS = sorted({fields["form"] for fields in map(fields_of, EXAMPLES) if "topic" in fields} - {"create-topic"})
+
+
+@pytest.fixture
+def script(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    script = Script(tmp_path)
+    script("broker 1\ntopic a 1:1:1\ntopic b 1:1:1")
+    return script
+
+
+@pytest.fixture
+def commands(script, tmp_path):
+    cluster = MonitoredCluster("x", Connection((("localhost", 1),), {}), (), lambda _: script.world)
+    poll_loop = PollLoop(script.world, str(tmp_path), 10, doctor_loop=DoctorLoop(cluster.take_snapshot))
+    poll_loop.run_once()
+    return Endpoints(poll_loop, cluster, AuditLog(str(tmp_path))).commands
+
+
+def preview(commands, fields):
+    """Start a form's command at a question, since its process could not reach the simulated cluster."""
+    command = commands.command(fields)._replace(question="Run it?", dry_run=False, sends=None)
+    change = commands.start(command, ANN, fields)
+    until(lambda: change.status.question, 60, "the question")
+    return change
+
+
+def refusal(commands, change):
+    commands.answer({"id": change.audited.id, "yes": "true"}, ANN)
+    change.thread.join(60)
+    assert (change.status.state, commands.changes({})["rows"]) == ("failed", [])
+    return change.status.output
+
+
+@pytest.mark.parametrize("form", FORMS)
+@pytest.mark.parametrize("level", ["read-only", "protected"])
+def test_a_context_is_marked_after_the_preview(commands, form, level):
+    change = preview(commands, FORMS[form])
+    contexts.save(contexts.Contexts(None, {"prod": {"bootstrap-server": "localhost:1", "protection": level}}))
+    assert f"The cluster of context 'prod' is {level}" in refusal(commands, change)
+
+
+@pytest.mark.parametrize(("form", "topic"), [*((form, "a") for form in TOPIC_FORMS), ("copy-settings", "b")])
+def test_a_topic_is_recreated_after_the_preview(commands, script, form, topic):
+    change = preview(commands, FORMS[form] | {"topic": "a"})
+    script.world.topics[topic] = script.world.topics[topic]._replace(id="AAAAAAAAAAAAAAAAAAABAg")
+    assert refusal(commands, change) == f"Topic '{topic}' was deleted or recreated after the preview\n"
+
+
+def test_add_never_replaces_a_user(commands, script):
+    change = preview(commands, FORMS["add-user"])
+    script("kcli configs --alter --user ann --add-config SCRAM-SHA-512=[iterations=4096,password=own]")
+    assert refusal(commands, change).startswith("The user ann already exists")
+    with pytest.raises(UsageError, match="The user ann already exists"):
+        preview(commands, FORMS["add-user"])
