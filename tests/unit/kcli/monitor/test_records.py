@@ -11,7 +11,7 @@ from kcli.client.connection import Connection
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli.errors import Failure
 from kcli.monitor.monitored_cluster import MonitoredCluster
-from kcli.monitor.records.search import RecordSearch
+from kcli.monitor.records.search import LIVE_RECORDS_PER_S, RecordSearch
 from kcli.monitor.records.selection import PAGE_SIZE, Selection, selection_of
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.readers import QUICK, batch
@@ -101,9 +101,13 @@ def test_live_search_shows_the_newest_matches_and_counts_the_skipped_ones(cluste
     cluster.logs["t", 0].append(batch([b"old"]))
     with closing(search(cluster, Selection("t", "live")).events()) as events:
         next(event for event in events if "records" in event)
-        cluster.logs["t", 0].append(batch([b"%d" % number for number in range(PAGE_SIZE + 5)]))
+        cluster.logs["t", 0].append(batch([b"%d" % number for number in range(LIVE_RECORDS_PER_S + 5)]))
         event = next(event for event in events if event["records"])
-    assert (event["records"][0]["value"]["text"], event["skipped"], event["searched"]) == ("5", 5, PAGE_SIZE + 5)
+    assert (event["records"][0]["value"]["text"], event["skipped"], event["searched"]) == (
+        "5",
+        5,
+        LIVE_RECORDS_PER_S + 5,
+    )
 
 
 @pytest.mark.parametrize(
