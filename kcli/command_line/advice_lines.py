@@ -43,9 +43,14 @@ def _repeated_options(words: Sequence[str], cluster_options: Sequence[str], *, i
     options = [*cluster_options]
     if options[:1] == ["--bootstrap-controller"] and not takes_option(words, options[0]):
         options[:2] = UNKNOWN_CLUSTER
-    if is_dry_run and {"--dry-run", "--execute"}.isdisjoint(words) and takes_option(words, "--dry-run"):
+    if is_dry_run and {"--dry-run", "--execute"}.isdisjoint(words) and _has_dry_run(words):
         options.insert(0, "--dry-run")
     return options
+
+
+def _has_dry_run(words: Sequence[str]) -> bool:
+    """Whether a line accepts --dry-run. A command with the option --fix changes nothing without it."""
+    return takes_option(words, "--dry-run") and ("--fix" in words or not takes_option(words, "--fix"))
 
 
 def takes_option(words: Sequence[str], option: str) -> bool:

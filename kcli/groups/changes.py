@@ -88,6 +88,9 @@ class CommittedOffsets(GroupOffsets[CommittedOffset | None]):
         committed = by_group({key: offset for key, offset in values.items() if offset is not None})
         deleted = by_group({key: None for key, offset in values.items() if offset is None})
         errors = send_by_group(committed, self.admin.alter_group_offsets)
+        # That is how a coordinator rejects the commit of a tool while the group has members.
+        active = BrokerError(ErrorCode.UNKNOWN_MEMBER_ID, "The group has active members. Stop them, and try again.")
+        errors |= {key: active for key, error in errors.items() if error and error.code == active.code}
         deletions = send_by_group(deleted, self.admin.delete_group_offsets)
         # A deleted group has no offsets any more.
         return errors | {key: error for key, error in deletions.items() if not _is_unknown_group(error)}

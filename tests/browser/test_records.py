@@ -216,6 +216,25 @@ def test_dead_letter_records_are_listed_replayed_and_repaired(editor, cluster, t
     assert sent == {1: replayed, 2: replayed, 20: ["source"]}
 
 
+def test_the_buttons_of_a_dead_letter_row_select_exactly_its_records(editor, cluster, topic: str) -> None:
+    queue = create_topic(cluster.bootstrap, f"{topic}.DLT")
+    for value, exception, stage in (
+        ("a", "Timeout", "PUT"),
+        ("b", "Timeout", ""),
+        ("c", "SocketTimeout", ""),
+        ("d", "", ""),
+    ):
+        errors = {"topic": topic, "exception.class.name": exception, "stage": stage}
+        headers = {f"__connect.errors.{name}": text for name, text in errors.items() if text}
+        produce(cluster.bootstrap, queue, [value.encode()], headers=headers)
+    editor.go("dead-letters", name=queue)
+    editor.change(f"Replay Timeout from {topic}", {"At most": "all"})
+    assert [record["value"] for record in printed(cluster, topic)] == ["b"]
+    editor.row("Dead letters", "No reason header.").get_by_role("link", name="Records").click()
+    editor.shows("Searched all 4 records: 1 match.")
+    expect(values(editor)).to_have_text(["d"])
+
+
 def test_sql_results_are_sortable_and_html_in_them_is_shown_as_text(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [json.dumps({"total": n, "note": TRAP}).encode() for n in (9, 10)])
     editor.go("sql")

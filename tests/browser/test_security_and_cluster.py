@@ -34,6 +34,9 @@ def test_added_scram_user_can_authenticate_and_its_password_is_not_recorded(edit
     editor.press("Close")
     editor.change("Change password of ann", {"Password": "other"}, preview="Change the password of ann")
     editor.change("Delete the user ann")
+    editor.change("Add user", {"Name": "bea", "Password": "sesame"})
+    editor.undo_last("SCRAM-SHA-512: (hidden) -> not set")
+    editor.go("security")
     expect(editor.section("Users")).to_contain_text("No user has a SCRAM password.")
 
 

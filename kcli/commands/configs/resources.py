@@ -14,6 +14,7 @@ from kcli.commands.configs import plan
 from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities, ConfigsEdit
 from kcli.errors import BrokerError
+from kcli_protocol.errors import ErrorCode
 
 ConfigValue = str | float | None
 Values = Mapping[str, ConfigValue]
@@ -343,14 +344,20 @@ def _as_quotas(values: Values) -> dict[str, float | None]:
 
 
 class Passwords(EntityConfigs):
-    """The SCRAM credentials of a user, by mechanism. Brokers do not report them, so an entry cannot be undone."""
+    """The SCRAM credentials of a user, by mechanism. Brokers do not report them, so only new ones can be undone."""
 
     def __init__(self, admin: Admin, entities: ConfigEntities, credentials: Sequence[NewScram]) -> None:
         super().__init__(admin, entities)
         self._credentials = credentials
 
     def read(self, keys: Collection[str]) -> Values:
-        return {}
+        """Return HIDDEN for each mechanism that has a password, and None for the others."""
+        user = self.entities.names[0]
+        credentials = self.admin.describe_user_scram_credentials([user]).get(user, ())
+        if isinstance(credentials, BrokerError):
+            raise credentials
+        existing = {credential.mechanism for credential in credentials}
+        return {mechanism: properties.HIDDEN if mechanism in existing else None for mechanism in keys}
 
     def is_visible(self, key: str, requested: ConfigValue) -> bool:
         return False
@@ -361,4 +368,18 @@ class Passwords(EntityConfigs):
         return {}
 
     def to_entry(self, previous: Values, new: Values) -> Document:
-        return self._entry_fields(ConfigsEdit(self.entities, {}, {}))
+        added = {name: None for name in new if new[name] is not None and previous.get(name, name) is None}
+        return self._entry_fields(ConfigsEdit(self.entities, added, new if added else {}))
+
+
+class AddedPasswords(Passwords):
+    """The credentials that an undo deletes. It does not matter if one is gone already."""
+
+    def send(self, values: Values) -> Errors[str]:
+        for mechanism in values:
+            try:
+                super().send({mechanism: None})
+            except BrokerError as error:
+                if error.code != ErrorCode.RESOURCE_NOT_FOUND:
+                    raise
+        return {}

@@ -19,6 +19,7 @@ class SelectionOptions(NamedTuple):
     topic: str | None
     reason: tuple[str, ...]
     origin: tuple[str, ...]
+    cause: tuple[str, ...]
     letter: tuple[str, ...]
     key: str | None
     key_regex: str | None
@@ -32,7 +33,7 @@ class SelectionOptions(NamedTuple):
 
     @property
     def is_filtered(self) -> bool:
-        has_list = any((self.reason, self.origin, self.letter, self.grep, self.header))
+        has_list = any((self.reason, self.origin, self.cause, self.letter, self.grep, self.header))
         return has_list or any(value is not None for value in (self.key, self.key_regex, self.since, self.until))
 
 
@@ -48,7 +49,7 @@ def select_records(typed: SelectionOptions, decoder: RecordDecoder, *, changes: 
         topic=topics[0],
         bounds=range_options.parse_bounds(typed.since, typed.until, changes=changes),
         positions=plan.parse_positions(typed.letter),
-        filter=plan.DeadLetterFilter(typed.reason, typed.origin),
+        filter=plan.DeadLetterFilter(typed.reason, typed.origin, typed.cause),
         records=search.filter,
         headers=HeaderReader(typed.origin_header, typed.reason_header),
         is_filtered=typed.is_filtered,

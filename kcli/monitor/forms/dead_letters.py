@@ -14,6 +14,7 @@ def dead_letter_options(fields: Fields) -> Words:
         *option("--topic", topic_name(fields)),
         *option("--letter", offset and f"{partition}/{offset}"),
         *option("--origin", text(fields, "origin")),
+        *option("--cause", text(fields, "cause")),
         *option("--reason", text(fields, "reason")),
         *option("--since", point_in_time(fields, "since")),
         *option("--origin-header", text(fields, "originHeader")),

@@ -57,7 +57,8 @@ function textInput({ kind = "text", name, value, hint, suggestions }) {
   if (list) Promise.resolve(suggestions ?? times).then((texts) => show(list, texts.map((text) => el("option", { value: text }))));
   const attributes = kind === "password" ? { type: kind, autocomplete: "new-password", required: true } : { type: "text", ...TYPED };
   const control = el("input", { ...attributes, name, value, placeholder: hint ?? (isTime && `-1h, or ${times.at(-1)}`), list: list?.id });
-  return { control, extra: list, value: () => (isTime ? withZone(control.value) : control.value) };
+  const extra = kind === "password" ? el("input", { hidden: true, autocomplete: "username" }) : list; // browsers expect the pair
+  return { control, extra, value: () => (isTime ? withZone(control.value) : control.value) };
 }
 
 const CONTROLS = {

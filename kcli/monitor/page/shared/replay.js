@@ -4,7 +4,6 @@ import { openChange } from "./change.js";
 const CHOICES = [
   { name: "origin", title: "Original topic", hint: "all" },
   { name: "reason", title: "Reason contains", hint: "all" },
-  { name: "max", title: "At most", hint: "all; enter 1 for a trial" },
 ];
 
 const OPTIONS = [
@@ -12,12 +11,14 @@ const OPTIONS = [
   { name: "overwrite", title: "Even if a compacted topic has a newer value for the key", kind: "checkbox" },
 ];
 
-// fields: the `topic`, and what chooses its letters; a `partition` and an `offset` choose a single one.
-export function openReplay(fields) {
-  const choices = fields.offset === undefined ? CHOICES.map((input) => ({ ...input, value: fields[input.name] })) : [];
+const LIMIT = { name: "max", title: "At most", hint: "all; enter 1 for a trial" };
+
+// fields: the `topic`, and what chooses its letters: a row's `cause`, or a `partition` and an `offset`.
+export function openReplay(fields, subject) {
+  const choices = fields.offset === undefined ? [...(fields.cause ? [] : CHOICES), LIMIT] : [];
   openChange({
     title: "Replay",
-    about: "Each record is produced once, without its failure headers. It also stays in this topic.",
+    about: [subject, "Each record is produced once, without its failure headers. It also stays in this topic."],
     fields: { form: "replay", ...fields },
     inputs: [...choices, ...OPTIONS],
   });

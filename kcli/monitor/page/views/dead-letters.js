@@ -19,11 +19,15 @@ const INPUTS = [
 const reason = ({ exception, stage, example }) => [exception ?? "No reason header.", stage && ` (${stage})`, el("small", {}, example.message?.slice(0, MESSAGE_CHARACTERS))];
 
 // selection: a function that returns the topic and the form's values for which the table is shown.
-function columns(name, selection) {
-  const buttons = ({ origin, exception, example }) => [
-    el("a", { href: addressOf("records", exception ? { name, text: exception } : { name, partition: example.partition, offset: example.offset }) }, "Records"),
-    origin && rowButton("Replay", `${exception ?? "records"} from ${origin}`, () => openReplay({ ...selection(), origin, reason: exception })),
-  ];
+function columns(selection) {
+  function buttons({ origin, exception, stage, cause }) {
+    const { topic, ...values } = selection();
+    const subject = `${exception ?? "records without a reason"}${stage ? ` (${stage})` : ""} from ${origin}`;
+    return [
+      el("a", { href: addressOf("records", { name: topic, ...values, cause, committed: "yes" }) }, "Records"),
+      origin && rowButton("Replay", subject, () => openReplay({ topic, ...values, origin, cause }, `Only ${subject}. `)),
+    ];
+  }
   return [
     { title: "Reason", field: "exception", cell: reason },
     { title: "From", field: "origin", cell: ({ origin }) => (origin ? link("topic", origin) : "unknown") },
@@ -41,7 +45,7 @@ export function deadLetters(root) {
   let controller = null;
   let hasFailed = false;
   const replayAll = button("Replay all", () => openReplay(selection), { hidden: true });
-  const table = new Table("Dead letters", columns(name, () => selection), { empty: "There are none.", actions: [replayAll], stacked: true });
+  const table = new Table("Dead letters", columns(() => selection), { empty: "There are none.", actions: [replayAll], stacked: true });
 
   async function load() {
     controller?.abort();

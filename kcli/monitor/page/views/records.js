@@ -29,16 +29,21 @@ const INPUTS = [
   { name: "committed", title: "Read committed", kind: "checkbox" },
 ];
 
+// A row of the dead letters links to the records of its cause.
+const causeInput = (cause) => ({ name: "cause", title: "Cause", kind: "select", choices: [[cause, "that of the row"], ["", "any"]] });
+
 export function records(root) {
   const name = parameter("name");
-  const form = formFields(INPUTS.map((input) => ({ ...input, value: parameter(input.name) })));
+  const inputs = parameter("cause") ? [...INPUTS, causeInput(parameter("cause"))] : INPUTS;
+  const headerNames = { originHeader: parameter("originHeader"), reasonHeader: parameter("reasonHeader") };
+  const form = formFields(inputs.map((input) => ({ ...input, value: parameter(input.name) })));
   const results = el("section", { "aria-label": "Records" });
   const hasSchema = getJson("schemas", { name }).then(({ rows }) => rows?.some(({ subject }) => subject === `${name}-value`), () => false);
   let search = null;
 
   function start() {
     search?.stop();
-    search = new Search({ name, ...form.values() });
+    search = new Search({ name, ...headerNames, ...form.values() });
     results.replaceChildren(search.root);
     search.run();
     hasSchema.then((isTrue) => isTrue && search.expectSchemas());
@@ -68,7 +73,7 @@ class Search {
   constructor(selection) {
     Object.assign(this, { selection, progress: {}, earlier: { searched: 0, skipped: 0 }, found: 0, notices: new Set(), error: null, line: null, controller: null });
     this.isLive = selection.order === "live";
-    this.isFiltered = Boolean(selection.text || selection.key || selection.header);
+    this.isFiltered = Boolean(selection.text || selection.key || selection.header || selection.cause);
     this.pattern = textPattern(selection.text, selection.matchCase);
     this.withoutSchema = { count: 0, places: [] };
     this.list = el("ol", { class: "records" });

@@ -5,7 +5,7 @@ import re
 from pathlib import Path
 
 from kcli.cli import ALIASES, COMMANDS
-from kcli.command_line.advice_lines import takes_option
+from kcli.command_line.advice_lines import advice_line, takes_option
 from tests.support.project import mentions
 from tests.support.running.parsing import parse
 from tools.reference import command_contexts
@@ -119,3 +119,8 @@ def test_no_fixed_string_suggests_a_command_that_changes_a_cluster():
         "reassignments/runs/decisions/preview.py: reassign apply",
     ]
     assert sorted(changing) == sorted(with_their_own_address + incomplete)
+
+
+def test_the_advice_after_a_dry_run_has_the_option_only_where_it_is_accepted():
+    lines = [advice_line(words.split(), is_dry_run=True) for words in ("doctor quorum", "doctor --fix")]
+    assert lines == ["kcli doctor quorum", "kcli doctor --fix --dry-run"]

@@ -3,13 +3,14 @@
 import pytest
 
 from kcli.client.connection import Connection, contexts
-from kcli.errors import UsageError
+from kcli.errors import BrokerError, UsageError
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.command_requests import Editor
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
+from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script
 from tests.support.waiting import until
 from tests.unit.kcli.monitor.test_forms import EXAMPLES, fields_of
@@ -71,3 +72,11 @@ def test_add_never_replaces_a_user(commands, script):
     assert refusal(commands, change).startswith("The user ann already exists")
     with pytest.raises(UsageError, match="The user ann already exists"):
         preview(commands, FORMS["add-user"])
+
+
+def test_a_group_starts_after_the_preview_of_its_reset(script):
+    script.world.alter_group_offsets = lambda offsets: {
+        group: dict.fromkeys(offsets[group], BrokerError(ErrorCode.UNKNOWN_MEMBER_ID)) for group in offsets
+    }
+    script("group g Classic consumer Empty\nlog a 0 0 9\ncommit g a 0 1")
+    assert "The group has active members. Stop them" in script("kcli groups reset g --to latest")
