@@ -7,6 +7,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.client.model.results import require
 from tests.support.running.monitor_page import MonitorPage
+from tests.support.workloads.clients import create_topic
 
 TEXT_FIELDS = "input:is([type=text], [type=search], [type=password]):visible, textarea:visible"
 FOCUS_IS_ON_UNTYPED_FIELD = """() => document.activeElement.matches(
@@ -72,3 +73,16 @@ def test_a_query_can_be_pasted_and_run_by_keys(editor) -> None:
     editor.page.keyboard.press("Shift+Tab")
     editor.page.keyboard.press("Control+Enter")
     expect(editor.main.get_by_role("rowheader")).to_have_text(["4711"])
+
+
+def test_enter_in_the_filter_opens_a_row_of_that_filter_at_the_top(editor, cluster, topic: str) -> None:
+    create_topic(cluster.bootstrap, "a.first")
+    editor.page.set_viewport_size({"width": 1000, "height": 200})
+    editor.go("topics")
+    editor.shows("a.first")
+    editor.page.keyboard.press("/")
+    editor.page.evaluate("scrollTo(0, 50)")
+    editor.page.keyboard.insert_text(topic)  # at once, as by a paste, so that Enter precedes the response
+    editor.page.keyboard.press("Enter")
+    expect(editor.main.get_by_role("heading", level=1)).to_have_text(topic)
+    assert editor.page.evaluate("scrollY") == 0

@@ -98,7 +98,8 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
     expect(editor.dialog.get_by_role("radio", checked=True)).to_have_count(0)
     editor.press("Close")
     editor.change("Reset offsets", {"a time": True, "Time": "2026-01-31 15:00"}, preview="3 -> 1, repeats 2 records")
-    expect(editor.preview("Reset offsets", {"a time": True, "Time": "yesterday 23:30"})).to_contain_text("1 -> 4")
+    dialog = editor.preview("Reset offsets", {"a time": True, "Time": "yesterday 23:30"})
+    expect(dialog).to_contain_text("T21:30:00Z.")
     editor.press("Cancel")
     editor.press("Close")
     editor.change(

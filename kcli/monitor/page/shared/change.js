@@ -128,7 +128,7 @@ class ChangeDialog {
     if (this.buttonsState === state) return;
     this.buttonsState = state;
     this.buttons.replaceChildren(...buttons.filter(Boolean));
-    const field = state === "form" && this.fieldset.querySelector(".field:not([hidden]) :is(input, select, textarea)");
+    const field = state === "form" && this.fieldset.querySelector(".field:not([hidden]) :is(input, select, textarea):not([hidden])");
     (field || this.buttons.firstChild).focus();
   }
 
@@ -165,6 +165,7 @@ class ChangeDialog {
 
   // Stop has started a second command, which cancels the reassignments of the first.
   showCancellation() {
+    this.meaning.before(el("p", { class: "notice" }, "The command is stopped. Its reassignments continue unless kcli reassign stop succeeds."));
     this.change = { ...this.change, confirm: "Stop reassignments", danger: true };
     this.startedValues = null;
     this.isOwn = true;

@@ -44,7 +44,8 @@ function field(input) {
   if (Array.isArray(input.choices)) setChoices(input.choices);
   control.id = newId();
   const label = isGroup ? el("legend", {}, title) : el("label", { for: control.id }, title);
-  const parts = kind === "checkbox" ? [control, label] : [label, control];
+  const username = kind === "password" && el("input", { type: "text", hidden: true, autocomplete: "username" }); // browsers expect one first
+  const parts = kind === "checkbox" ? [control, label] : [label, username, control];
   return { input, value, setChoices, helpElement, root: el(isGroup ? "fieldset" : "div", { class: `field ${kind}` }, parts, extra, helpElement) };
 }
 
@@ -57,8 +58,7 @@ function textInput({ kind = "text", name, value, hint, suggestions }) {
   if (list) Promise.resolve(suggestions ?? times).then((texts) => show(list, texts.map((text) => el("option", { value: text }))));
   const attributes = kind === "password" ? { type: kind, autocomplete: "new-password", required: true } : { type: "text", ...TYPED };
   const control = el("input", { ...attributes, name, value, placeholder: hint ?? (isTime && `-1h, or ${times.at(-1)}`), list: list?.id });
-  const extra = kind === "password" ? el("input", { hidden: true, autocomplete: "username" }) : list; // browsers expect the pair
-  return { control, extra, value: () => (isTime ? withZone(control.value) : control.value) };
+  return { control, extra: list, value: () => (isTime ? withZone(control.value) : control.value) };
 }
 
 const CONTROLS = {
