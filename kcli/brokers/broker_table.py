@@ -8,7 +8,7 @@ from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
 from kcli.text.tables import ACTIVE, table_text
 from kcli.text.units import format_size
 
-HEADINGS = ("BROKER", "ADDRESS", "RACK")
+HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
 STATUS_HEADINGS = ("REPLICAS", "LEADERS", "SIZE", "DISK")
 UNKNOWN = "-"
 DISK_FAILED = "disk failed"
@@ -26,7 +26,6 @@ def table(cluster: Cluster, controller: int | None, cordons: Cordons, statuses: 
             f"{broker.id}{ACTIVE if broker.id == controller else ''}",
             f"[{broker.host}]:{broker.port}" if ":" in broker.host else f"{broker.host}:{broker.port}",
             broker.rack or "-",
-            *(_status_cells(statuses[broker.id]) if statuses else ()),
             _state(broker, statuses.get(broker.id, BrokerStatus()), cordons.get(broker.id, ())),
         )
         for broker in cluster.brokers
@@ -34,9 +33,20 @@ def table(cluster: Cluster, controller: int | None, cordons: Cordons, statuses: 
     mark = f"{ACTIVE} " if any(broker.id == controller for broker in cluster.brokers) else ""
     active = "no active controller is known" if controller is None else f"{mark}active controller: {controller}"
     footer = f"{active}; " if has_quorum else ""
-    headings = (*HEADINGS, *(STATUS_HEADINGS if statuses else ()), "STATE")
-    text = table_text(headings, rows, right=range(len(HEADINGS), len(headings) - 1))
+    cells = [_status_cells(statuses[broker.id]) for broker in cluster.brokers] if statuses else []
+    text = _with_statuses(rows, cells) if cells else table_text(HEADINGS, rows)
     return f"{text}\n{footer}cluster {cluster.id or '-'}\n"
+
+
+def _with_statuses(rows: Sequence[Sequence[str]], cells: Sequence[Sequence[str]]) -> str:
+    """Insert the status cells before each row's state. If rows would wrap, make them a second table."""
+    pairs = [*zip((HEADINGS, *rows), (STATUS_HEADINGS, *cells), strict=True)]
+    headings, *joined = ((*row[:-1], *status, row[-1]) for row, status in pairs)
+    text = table_text(headings, joined, right=range(len(HEADINGS) - 1, len(headings) - 1))
+    if text.count("\n") == len(pairs):
+        return text
+    headings, *separate = ((row[0], *status) for row, status in pairs)
+    return f"{table_text(HEADINGS, rows)}\n{table_text(headings, separate, right=range(1, len(headings)))}"
 
 
 def _status_cells(status: BrokerStatus) -> tuple[str, ...]:
