@@ -55,5 +55,6 @@ def command(admin: Admin, action: options.ChosenAction) -> Report:
     """Show the disk usage of the brokers' log directories.
 
     Without --describe, prints tables of topics and log directories, sorted by size. So does 'describe' on a terminal.
+    BEHIND counts the replicas that are out of sync, or are moving to another directory.
     """
     return action(admin)

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Collection, Iterable, Mapping
 
+from kcli.client.model import Topic
 from kcli.client.model.moves import LogDirectory
 from kcli.commands.log_dirs.model import TopicSize
 from kcli.errors import Failure
@@ -45,15 +46,29 @@ def with_topics(
     }
 
 
-def by_topic(directories: Mapping[int, Iterable[LogDirectory]]) -> tuple[TopicSize, ...]:
-    """The size of each topic, the largest first."""
+def by_topic(directories: Mapping[int, Iterable[LogDirectory]], topics: Iterable[Topic]) -> tuple[TopicSize, ...]:
+    """The size of each topic, the largest first.
+
+    A follower measures its lag against its own high watermark, so only the ISRs of `topics` show that it is behind.
+    """
+    out_of_sync = {
+        (broker, topic.name, partition.id)
+        for topic in topics
+        for partition in topic.partitions
+        for broker in partition.replicas
+        if broker not in partition.isr
+    }
     sizes: dict[str, list[int]] = {}
     lagging: dict[str, int] = {}
-    for replica in (
-        replica for log_dirs in directories.values() for directory in log_dirs for replica in directory.replicas
+    for broker, replica in (
+        (broker, replica)
+        for broker, log_dirs in directories.items()
+        for directory in log_dirs
+        for replica in directory.replicas
     ):
         sizes.setdefault(replica.topic, []).append(replica.size)
-        lagging[replica.topic] = lagging.get(replica.topic, 0) + (replica.lag > 0 or replica.future)
+        is_behind = replica.lag > 0 or replica.future or (broker, replica.topic, replica.partition) in out_of_sync
+        lagging[replica.topic] = lagging.get(replica.topic, 0) + is_behind
     totals = (
         TopicSize(topic, sum(replica_sizes), len(replica_sizes), max(replica_sizes), lagging[topic])
         for topic, replica_sizes in sizes.items()
