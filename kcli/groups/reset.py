@@ -12,7 +12,7 @@ from kcli.command_line import confirmation, prompts, unknown
 from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.groups import lookup, reset_scope
-from kcli.groups.commit_offsets import OffsetChange, Resets, commit_resets, plan_commit
+from kcli.groups.commit_offsets import OffsetChange, Resets, commit_resets, plan_commit, with_log_starts
 from kcli.groups.options import ResetRequest
 from kcli.groups.plan import offset_files
 from kcli.groups.plan import resets as plan
@@ -48,6 +48,8 @@ class GroupReset(ABC):
 
     def run(self) -> Report:
         resets = self.plan_resets()
+        if self.has_own_view or not self.presentation.is_text or prompts.asks(Caller.SCRIPT):
+            resets = with_log_starts(self.admin, resets)
         preview = self.preview(resets)
         failures: Sequence[str] = ()
         if self.request.execute:

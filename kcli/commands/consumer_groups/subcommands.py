@@ -16,7 +16,7 @@ from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.groups import lookup
 from kcli.groups.changes import JOURNAL, CommittedOffsets, by_group
-from kcli.groups.commit_offsets import Resets, commit_resets, plan_commit
+from kcli.groups.commit_offsets import commit_resets, plan_commit, with_log_starts
 from kcli.groups.connected import own_connection
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import resets as render
@@ -108,7 +108,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     resets = tuple(
         OffsetReset(*tp, committed[target].get(tp), offset.offset) for tp, offset in offsets.items() if tp in existing
     )
-    plans: Resets = {target: resets}
+    plans = with_log_starts(admin, {target: resets})
     unknown_lines = unknown.error_lines(failed)
     failures: tuple[str, ...] = ()
     if resets and not dry_run:

@@ -56,7 +56,10 @@ class ShareGroupReset(GroupReset):
         return {self._name: partitions}
 
     def preview(self, resets: Resets) -> list[str]:
-        return render.reset_preview(self._name, self._new_offsets(resets), self._starts, as_table=self.has_own_view)
+        *rows, total = render.reset_preview(
+            self._name, self._new_offsets(resets), self._starts, as_table=self.has_own_view
+        )
+        return [*rows, total + render_resets.missed_records(resets)]
 
     def commit(self, resets: Resets, prompt: Prompt) -> tuple[Resets, Sequence[str]]:
         name = self._name
