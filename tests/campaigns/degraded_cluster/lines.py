@@ -291,7 +291,7 @@ CHANGES = [
         before=(ADD_CONTROLLER,),
     ),
     Line("cluster unregister-controller --id 5", "Cluster:Alter"),
-    Line("cluster unregister --id 3", "Cluster:Alter"),
+    Line("cluster unregister --id 3 --yes", "Cluster:Alter"),
     Line("leader-election --election-type preferred --topic payments --partition 0", "Cluster:Alter"),
     # The exit code of doctor is the result of its checks.
     Line("doctor leaders --fix --yes", MOVE, caveat="Unknown: |no visible topics"),

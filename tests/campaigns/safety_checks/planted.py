@@ -485,6 +485,14 @@ KEEPING_DATA = (
         tests=("tests/unit/kcli/perf/test_disk_use.py",),
     ),
     GuardBug(
+        name="a-broker-in-use-is-unregistered",
+        file="kcli/commands/cluster/unregistration.py",
+        old="needs_consent = bool(lines)",
+        new="needs_consent = False",
+        harm="a mistyped id takes partitions offline",
+        tests=("tests/unit/kcli/commands/test_unregistration.py",),
+    ),
+    GuardBug(
         name="a-topic-is-empty-if-its-leaders-say-so",
         file="kcli/changes/effects/record_counts.py",
         old="        if log_end.offset > ends[partition].offset\n",

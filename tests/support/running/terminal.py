@@ -100,3 +100,15 @@ class Terminal:
             except OSError as error:
                 if error.errno not in (errno.EAGAIN, errno.EIO):  # Linux gives EIO if the other end is closed
                     raise
+
+
+class Keyboard(TerminalText):
+    """A terminal whose foreground process group has this leader."""
+
+    def __init__(self, reply, leader, monkeypatch):
+        super().__init__(reply)
+        monkeypatch.setattr("os.tcgetpgrp", lambda descriptor: leader)
+        monkeypatch.setattr("sys.stdin", self)
+
+    def fileno(self):
+        return -1

@@ -12,6 +12,7 @@ ROWS = {
     "commands/acls/change": ["removing ACLs", "undoing"],
     "commands/cluster/clone/exposure": ["creating a clone"],
     "commands/cluster/for_tests": ["resetting or wiping"],
+    "commands/cluster/unregistration": ["unregistering a broker", "unregistering a stopped broker"],
     "commands/cluster/up": ["resetting or wiping"],
     "commands/configs/alter": ["undoing", "changing an internal topic", "lowering the retention"],
     "commands/console_consumer/consume": ["consuming as a group"],

@@ -529,7 +529,7 @@ def test_kafka_cluster_sh_subcommands_print_their_results(line: str, first: str,
 def test_a_broker_is_unregistered(tmp_path: Path) -> None:
     world = RecordingWorld()
     world.brokers[2] = Broker(2, "localhost", 9094)
-    out, err, code = run(["cluster", "unregister", "--id", "2"], world, tmp_path)
+    out, err, code = run(["cluster", "unregister", "--id", "2", "--yes"], world, tmp_path)
     assert (out, err, code) == ("Broker 2 is no longer registered.\n", "", 0)
     out, err, code = run(["cluster", "unregister", "--id", "2"], world, tmp_path)
     assert (out, err, code) == ("", "Broker ID 2 is not currently registered\n", 1)
