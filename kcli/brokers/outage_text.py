@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator
 
 from kcli.brokers.plan.outages import LOSES_RECORDS, OFFLINE, REJECTS_WRITES, AffectedPartition, Outage
 from kcli.errors import few_of
-from kcli.text.tables import table_lines
+from kcli.text.tables import table_lines, wrapped_text
 from kcli.text.units import count_of
 
 HEADINGS = ("TOPIC", "PARTITIONS", "EFFECT", "WHY")
@@ -53,7 +53,7 @@ def text(outage: Outage, subject: str, silent: Collection[int]) -> str:
     lines += [*_coordinator_lines(outage), *_quorum_lines(outage)]
     if silent:
         lines.append(f"Counted as down because unreachable from this machine: {node_names(silent, 'broker')}.")
-    return "\n".join(lines).rstrip("\n") + "\n"
+    return wrapped_text(lines).rstrip("\n") + "\n"
 
 
 def _table(partitions: Collection[AffectedPartition]) -> list[str]:

@@ -116,13 +116,13 @@ def history_command(
     return history
 
 
-def _fitted_lines(line: str) -> list[str]:
+def _fitted_lines(line: str, indent: str = "") -> list[str]:
     """Wrap an entry's line on a terminal, indenting continuation lines past the id."""
     # Every call of a tool with a journal imports this module.
     from kcli.text.tables import labelled_lines
 
     entry_id, gap, text = line.replace("\n", "\\n").partition("  ")
-    return labelled_lines(entry_id + gap, text)
+    return labelled_lines(indent + entry_id + gap, text)
 
 
 def outcome_note(entry: Entry) -> str:
@@ -216,8 +216,8 @@ def explain_undone(
 
     command  the command that undoes an entry, without the entry's id
     """
-    print_message(f"The last change was undone already:\n  {line_of(undo)}")
+    print_message("\n".join(["The last change was undone already:", *_fitted_lines(line_of(undo), "  ")]))
     print_message(f"To restore it: {suggestions.suggest_command(*command, undo.id)}")
     if earlier is not None:
-        print_message(f"The change before it:\n  {line_of(earlier)}")
+        print_message("\n".join(["The change before it:", *_fitted_lines(line_of(earlier), "  ")]))
         print_message(f"To undo that as well: {suggestions.suggest_command(*command, earlier.id)}")

@@ -13,6 +13,7 @@ from kcli.command_line.conventions import Hint
 from kcli.errors import Failure
 from kcli.printing import print_message
 from kcli.report import Report
+from kcli.text.tables import wrapped_text
 
 EXAMPLES = """
     kcli undo --dry-run
@@ -39,7 +40,8 @@ def command(connection: Connection, entry: str | None, dry_run: bool, yes: bool)
     print_message(f"Change {change.id}, by kcli {change.tool}: {change.summary}")
     # Without an id, a tool also resumes an interrupted undo.
     report = options.report_of(all_changes.subcommand(change.tool, UNDO), entry=entry, dry_run=dry_run, yes=yes)
-    return report._replace(data={"tool": change.tool, "id": change.id, "result": report.data})
+    text = report.text and wrapped_text([report.text.removesuffix("\n")])
+    return report._replace(text=text, data={"tool": change.tool, "id": change.id, "result": report.data})
 
 
 def _last_change(cluster_id: str | None) -> ToolChange:

@@ -63,7 +63,7 @@ def test_add_partitions_dialog_increases_the_partition_count(editor, topic: str)
 def test_a_shorter_retention_shows_what_it_deletes_and_can_be_reset(editor, cluster, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"1", b"2", b"3"], timestamp=time.time_ns() // 1_000_000 - 5 * HOUR_MS)
     editor.go("topic", name=topic)
-    expect(editor.preview("Change retention.ms", {"New value": "1h"})).to_contain_text("older than 1h: 3 now")
+    expect(editor.preview("Change retention.ms", {"New value": "1h"})).to_contain_text("older than 1h: up to 3 now")
     expect(editor.dialog).to_contain_text("-> 1h")
     editor.confirm()
     expect(editor.main.get_by_role("button", name="Change retention.ms")).to_be_focused()

@@ -267,5 +267,5 @@ def test_a_typed_benchmark_prompts_before_it_produces_to_a_topic_that_a_group_co
     with closing(Terminal()) as terminal, open(terminal.theirs, "rb") as screen:
         terminal.type(b"n\n")
         subprocess.run(command, stdin=screen, stdout=screen, stderr=screen, timeout=SECONDS, check=False)
-        terminal.shows(b"Consumed by group billing." if prompts else b"records/s")
+        terminal.shows(b"Group billing has committed offsets there." if prompts else b"records/s")
     assert perf("consume orders")["records"] == (1 if prompts else 2)

@@ -65,3 +65,16 @@ def test_config_values_have_units_on_a_terminal_but_not_in_json(tmp_path: Path) 
     change = "kcli configs alter a --add-config retention.ms=1h"
     history = "\n".join(printed_lines([*cluster, change, "kcli history --json"], tmp_path))
     assert "retention.ms 604800000 -> 3600000" in history
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "brokers can-stop 1",
+        f"configs --alter --topic {LONG_NAME} --add-config cleanup.policy=compact --dry-run",
+        f"topics delete {LONG_NAME} --dry-run",
+    ],
+)
+def test_sentences_break_between_words(line: str, tmp_path: Path) -> None:
+    cluster = ["broker 1 2", f"topic {LONG_NAME} 1:1:1 1:12:1", f"log {LONG_NAME} 0 0 5"]
+    assert 0 < max(map(len, printed_lines([*cluster, f"kcli {line}"], tmp_path))) <= COLUMNS

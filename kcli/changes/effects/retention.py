@@ -2,9 +2,9 @@
 
 from collections.abc import Mapping, Sequence
 
-from kcli.changes.effects import plan
+from kcli.changes.effects import amounts, plan
 from kcli.changes.effects.plan import KEEPS_ALL, NO_DEFAULTS, Configs, Defaults, Losses, RetentionChange, TopicLoss
-from kcli.changes.effects.record_counts import count_records
+from kcli.changes.effects.record_counts import read_ranges
 from kcli.changes.optional_reads import Unknown, if_available, may_hide_topics
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigEntry, ConfigResource
@@ -12,7 +12,7 @@ from kcli.clock import wall_clock_ms
 from kcli.command_line import confirmation, prompts
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
-from kcli_protocol.special_timestamps import LATEST
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 ConfigChanges = Mapping[ConfigResource, Configs]
 
@@ -67,7 +67,8 @@ def _topic_losses(admin: Admin, changes: ConfigChanges, defaults: Defaults) -> d
             change = plan.change_of_topic(configs, changes[topic], defaults)
         else:
             change = KEEPS_ALL if _is_missing(configs) else plan.change_of_unread_topic(changes[topic])
-        losses[topic] = _losses({topic.name: change})
+        is_ignored = not isinstance(configs, Unknown) and plan.ignores_retention(configs, changes[topic])
+        losses[topic] = _losses({topic.name: change})._replace(compacted_only=(topic.name,) if is_ignored else ())
     return losses
 
 
@@ -106,15 +107,22 @@ def _with_counts(admin: Admin, losses: Mapping[ConfigResource, Losses]) -> dict[
     whole_topics = dict[str, int]()
     for topic, loss in (item for part in losses.values() for item in part.topics.items()):
         if (age_ms := loss.change.limits.ms) is not None:
-            cutoffs_ms[topic] = max(now_ms - age_ms, cutoffs_ms.get(topic, 0))
+            cutoffs_ms[topic] = max(now_ms - age_ms, cutoffs_ms.get(topic, 0), 0)
+        elif loss.change.limits.bytes is not None:
+            cutoffs_ms.setdefault(topic, EARLIEST)
         if loss.change.starts_compaction or loss.change.is_unknown:
             whole_topics[topic] = LATEST
-    expired = count_records(admin, cutoffs_ms)
-    records = count_records(admin, whole_topics)
+    expired = read_ranges(admin, cutoffs_ms)
+    records = read_ranges(admin, whole_topics)
     return {
         resource: part._replace(
             topics={
-                topic: TopicLoss(loss.change, expired.get(topic), records.get(topic))
+                topic: TopicLoss(
+                    loss.change,
+                    amounts.count(expired.get(topic)),
+                    amounts.count(records.get(topic)),
+                    records.get(topic, expired.get(topic)),
+                )
                 for topic, loss in part.topics.items()
             }
         )

@@ -1,6 +1,8 @@
 """The preview and prompt of `kcli configs` for a change that lets the brokers delete records."""
 
-from kcli.changes.effects import render, retention, usage
+from kcli.changes.effects import render, retention
+from kcli.changes.effects.amounts import DoomedRecords
+from kcli.changes.effects.impact import impact_lines
 from kcli.changes.effects.plan import POLICY, RETENTION_BYTES, RETENTION_MS, Effect, Losses
 from kcli.command_line import prompts
 from kcli.command_line.callers import Caller
@@ -30,6 +32,7 @@ class LossPreview:
         self._losses = Losses(
             {topic: loss for losses in self._shown.values() for topic, loss in losses.topics.items()},
             any(losses.has_unseen_topics for losses in self._shown.values()),
+            tuple(topic for losses in self._shown.values() for topic in losses.compacted_only),
         )
         self._harmed = [
             resource.name
@@ -39,6 +42,7 @@ class LossPreview:
         ]
         self.harms_internal_topic = bool(self._harmed)
         self.has_losses = self.harms_internal_topic or self._losses.effect is not Effect.NONE
+        self.no_effect_lines = render.no_effect(self._losses.compacted_only)
         self.lines = render.retention_lines(self._losses) + internal_topics.warnings(self._harmed)
 
     @property
@@ -55,11 +59,13 @@ class LossPreview:
         """Return whether the command sets the retention config `limit` on a topic, or a cleanup.policy with delete."""
         return any(new.get(limit) is not None or "delete" in str(new.get(POLICY)) for new in self._topics.values())
 
-    def consumer_lines(self) -> list[str]:
-        """Return the lines that list the affected topics, unless one is changed, and the groups that consume them."""
+    def impact_lines(self) -> list[str]:
+        """Return the lines that list the affected topics, unless one is changed, the freed space, and the groups."""
         topics = [*dict.fromkeys((*self._harmed, *self._losses.affected_topics))]
         listing = [f"That affects {few_of(topics)}."] if topics and len(self._topics) != 1 else []
-        return [*listing, *usage.consumer_lines(self._admin, topics)]
+        doomed = dict.fromkeys(topics, DoomedRecords(None))
+        doomed |= {topic: self._losses.topics[topic].doomed for topic in self._losses.affected_topics}
+        return [*listing, *impact_lines(self._admin, doomed)]
 
     def require_same_losses(self) -> None:
         retention.require_same_losses(self._admin, self._changes, self._shown)

@@ -27,6 +27,7 @@ BUDGETS = {
     "topics --list": 2,
     "topics list --sizes": 9,
     "log-dirs --describe": 4,
+    "brokers --output json": 8,
     "broker-api-versions": 3,
     "get-offsets --time 1000000000000": 6,
     "lag group-0 --interval 0": 15,
@@ -40,6 +41,13 @@ BUDGETS = {
     "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 8,
     "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 12,
     "reassign status": 8,
+}
+# These run with a terminal, on which they show the freed space and each group's unread records.
+PREVIEW_BUDGETS = {
+    "topics delete orders": 15,
+    "delete-records orders --before latest": 17,
+    "configs alter orders retention.ms=1": 19,
+    "configs alter orders retention.bytes=1": 19,
 }
 # The longest poll also sets the throttles, and starts the moves.
 POLL_BUDGET = 20
@@ -116,6 +124,16 @@ def test_a_command_has_the_same_budget_on_a_small_and_on_a_large_cluster(site, l
     assert len(observer.rounds) <= budget, ", ".join(
         "+".join(sorted(names)) or "handshake" for names in observer.rounds
     )
+
+
+@pytest.mark.parametrize(("line", "budget"), PREVIEW_BUDGETS.items())
+def test_a_preview_of_a_deletion_has_the_same_budget_on_both_clusters(site, line, budget, monkeypatch):
+    observer = RoundTrips()
+    monkeypatch.setattr(routing, "CACHE_AGE_S", math.inf)
+    result = site.run(f"{line} --dry-run", site.directory, observer, is_typed=True)
+    assert "on all replicas" in result.output
+    assert "Group group-0 has not read" in result.output
+    assert len(observer.rounds) <= budget, observer.rounds
 
 
 def test_a_poll_of_a_running_reassignment_has_the_same_budget_on_both_clusters(site, monkeypatch):

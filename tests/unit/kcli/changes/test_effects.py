@@ -146,10 +146,10 @@ def test_only_a_loss_by_age_can_be_counted(loss, count):
 
 
 @pytest.mark.parametrize("loss", [COMPACTED, UNREAD])
-@pytest.mark.parametrize(("records", "counts"), [(0, []), (2, ["there are 2 now."]), (None, [""])])
+@pytest.mark.parametrize(("records", "counts"), [(0, []), (2, [" The total is now 2 records."]), (None, [""])])
 def test_the_preview_counts_the_records_at_risk_if_it_can(loss, records, counts):
     lines = render.retention_lines(Losses({"a": loss._replace(records=records)}))
-    assert [line.partition(": ")[2] for line in lines] == counts
+    assert [line.partition(".")[2] for line in lines] == counts
 
 
 @pytest.mark.parametrize(

@@ -273,7 +273,10 @@ def test_delete_records_keeps_records_produced_during_the_prompt(session, monkey
     (session.home / "all.json").write_text('{"partitions": [{"topic": "t", "partition": 0, "offset": -1}]}')
     monkeypatch.setattr("sys.stdin", SlowUser("y\n", lambda: session.script("log t 0 0 130")))
     out, err, _ = session.kcli("delete-records --offset-json-file all.json")
-    assert ("Consumed by the groups app, jobs." in err, "low_watermark: 100" in out) == (True, True)
+    assert ("Group app has not read" in err and "Group jobs has not read" in err, "low_watermark: 100" in out) == (
+        True,
+        True,
+    )
 
 
 def test_undo_warns_that_a_group_has_consumed_more_since(session):

@@ -5,10 +5,11 @@ from contextlib import closing
 
 import pytest
 
+from kcli.changes.effects.render import WHOLE_SEGMENTS
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script, run
-from tests.support.running.terminal import Terminal, TerminalText
+from tests.support.running.terminal import Keyboard, Terminal
 
 WORLD = """broker 1
 now 1700000000000
@@ -23,26 +24,17 @@ topic empty 1:1:1
 group billing Classic consumer Empty
 commit billing rides 0 5
 commit billing trips 0 5"""
+SEGMENTS = "\n".join(WHOLE_SEGMENTS)
 LOSSES = {
     "topics delete rides": "This permanently deletes 1200 records.",
     "configs alter rides --add-config cleanup.policy=compact": (
-        "for each key, and delete records without a key: there are 1200"
+        "for each key, and delete records without a key. The total is now 1200 records."
     ),
-    "configs alter rides --delete-config retention.ms": "Brokers will delete records older than 7d 0h: 1200 now.",
-    "configs alter --broker-defaults --add-config log.retention.ms=1h": "1h 0m: 30 now.\nThat affects trips.",
+    "configs alter rides --delete-config retention.ms": "Brokers will delete records older than 7d 0h: up to 1200 now.",
+    "configs alter --broker-defaults --add-config log.retention.ms=1h": (
+        f"1h 0m: up to 30 now.\n{SEGMENTS}\nThat affects trips."
+    ),
 }
-
-
-class Keyboard(TerminalText):
-    """A terminal whose foreground process group has this leader."""
-
-    def __init__(self, reply, leader, monkeypatch):
-        super().__init__(reply)
-        monkeypatch.setattr("os.tcgetpgrp", lambda descriptor: leader)
-        monkeypatch.setattr("sys.stdin", self)
-
-    def fileno(self):
-        return -1
 
 
 @pytest.fixture
@@ -57,7 +49,8 @@ def test_interactive_user_is_shown_the_record_loss_and_prompted(line, world, tmp
     Keyboard("n\n", os.getpid(), monkeypatch)
     _, err, code = run(line.split(), world, tmp_path)
     assert LOSSES[line] in err
-    assert ("Consumed by group billing." in err, "[y/N]" in err, code) == (True, True, 1)
+    unread = f"Group billing has not read {1195 if 'rides' in line else 25} of these records."
+    assert (unread in err, "[y/N]" in err, code) == (True, True, 1)
 
 
 @pytest.mark.parametrize("line", LOSSES)
@@ -105,7 +98,7 @@ def deny(world, method):
         ("topics alter rides --partitions 2", "read_records", "could not be read, and may have keys"),
         ("configs alter rides --add-config retention.ms=1d", "list_offsets", "an unknown number now"),
         ("configs alter rides --add-config retention.ms=1d", "describe_configs", "1200 now"),
-        ("configs alter rides --delete-config retention.ms", "describe_configs", "may delete records: there are 1200"),
+        ("configs alter rides --delete-config retention.ms", "describe_configs", "records. The total is now 1200"),
         ("configs alter --broker-defaults --add-config log.retention.ms=1h", "list_topics", "may lose records"),
         ("configs alter --broker-defaults --add-config log.retention.ms=1h", "describe_configs", "may lose records"),
     ],
@@ -130,7 +123,7 @@ def test_topic_deletion_warns_of_consumer_groups_that_the_user_cannot_see(world,
     world.has_denied = True
     Keyboard("n\n", os.getpid(), monkeypatch)
     err = run(["topics", "delete", "rides"], world, tmp_path)[1]
-    assert "Consumed by group billing.\nOther groups that this user cannot see may consume these records." in err
+    assert "1195 of these records.\nOther groups that this user cannot see may consume these records." in err
 
 
 def test_confirmed_change_fails_if_default_retention_drops_during_prompt(world, tmp_path, monkeypatch):
@@ -151,7 +144,7 @@ def test_undo_dry_run_counts_records_that_the_current_default_retention_would_de
     world.configs["1"]["log.retention.hours"] = "1"
     assert run(["undo", "--dry-run"], world, tmp_path)[0].splitlines()[1:3] == [
         "  retention.ms: -1 -> not set (the default was 7d 0h)",
-        "Brokers will delete records older than 1h 0m: 30 now.",
+        "Brokers will delete records older than 1h 0m: up to 30 now.",
     ]
 
 
@@ -206,7 +199,10 @@ def test_streams_reset_prompts_and_its_undo_reports_the_deleted_internal_topic(t
 def test_several_topics_get_one_prompt_with_any_output_format(output, world, tmp_path, monkeypatch):
     Keyboard("y\n", os.getpid(), monkeypatch)
     _, err, code = run(f"configs alter rides trips empty retention.ms=1h --output {output}".split(), world, tmp_path)
-    assert "Brokers will delete records older than 1h 0m: 1230 now.\nThat affects rides, trips.\n" in err
+    assert (
+        f"Brokers will delete records older than 1h 0m: up to 1230 now.\n{SEGMENTS}\nThat affects rides, trips.\n"
+        in err
+    )
     assert (err.count("[y/N]"), code) == (1, 0)
     assert [world.configs[topic]["retention.ms"] for topic in ("rides", "trips", "empty")] == ["3600000"] * 3
 

@@ -109,6 +109,7 @@ def test_no_fixed_string_suggests_a_command_that_changes_a_cluster():
     ]
     # As they stand, these fail or change nothing.
     incomplete = [
+        "changes/effects/render.py: delete-records",
         "commands/brokers/can_stop.py: reassign set-rf",
         "commands/doctor/examination.py: doctor --list",
         "commands/manifest/plan/topicctl.py: reassign place",
