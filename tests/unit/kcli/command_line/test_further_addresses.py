@@ -166,6 +166,16 @@ def test_a_stray_word_after_the_address_does_not_empty_a_list(line):
     assert not parsed.command
     assert "'kafka2' is not a valid argument here" in parsed.err
     assert "Separate the addresses with commas" in parsed.err
+    assert "If it is a topic, write --topic kafka2." in parsed.err
+
+
+@pytest.mark.parametrize("tool", ["consumer-groups", "share-groups", "client-metrics", "reassign-partitions"])
+def test_a_list_that_takes_no_name_advises_none_for_a_stray_word(tool):
+    assert "and no spaces.\nOr omit it." in parse(f"{tool} --list --bootstrap-server a:9092 kafka2").err
+
+
+def test_an_empty_word_after_the_address_of_a_list_is_taken_for_an_unset_variable():
+    assert "Is a shell variable unset?" in parse("topics --list --bootstrap-server a:9092 ''").err
 
 
 @pytest.mark.parametrize(
