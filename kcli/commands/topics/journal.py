@@ -192,14 +192,17 @@ def _require_reported(admin: Admin, missing: Sequence[str]) -> None:
 def _require_empty(admin: Admin, names: Sequence[str]) -> None:
     """Raise Failure unless all topics in `names` are known to be empty."""
     for name, count in count_records(admin, dict.fromkeys(names, LATEST), is_preview=False).items():
-        if count != 0:
-            raise _not_deleted(name, f"Topic {name} {'may have' if count is None else 'has'} records")
+        if count is None:
+            cause = "Not all of its replicas have confirmed that it is empty. If a broker is down, try again later.\n"
+            raise _not_deleted(name, f"Topic {name} may have records", cause)
+        if count:
+            raise _not_deleted(name, f"Topic {name} has records")
 
 
-def _not_deleted(name: str, reason: str) -> Failure:
+def _not_deleted(name: str, reason: str, cause: str = "") -> Failure:
     return Failure(
         f"{reason}, so undo does not delete it",
-        "To delete it with its records:",
+        f"{cause}To delete it with its records:",
         command=("topics", "--delete", "--topic", name),
     )
 
