@@ -17,6 +17,7 @@ from tests.support.running.consoles import SCHEMAS, SECONDS
 from tests.support.thorough import seeds
 
 CLIENTS = ["kcli", pytest.param("kafka-python", marks=pytest.mark.long)]
+BEYOND_HIGH_WATERMARK = -2  # the replica id of such a lookup
 STALL_S = 0.2
 SHOWN_STALL_MS = 195  # timers and timestamps have whole milliseconds
 
@@ -105,8 +106,37 @@ def test_two_consumers_count_each_record_once_and_show_a_stall(cluster, kcli, cl
 def test_transaction_markers_and_a_refused_lookup_leave_no_records_unread(cluster, kcli, client):
     kcli("perf produce a --num-records 20 --transactional-id committed")
     line = f"perf consume a --duration 3s --latency -X isolation.level=read_committed --client {client}"
-    with cluster.fault("ListOffsets", topic="a", error="INVALID_REQUEST", skip=2, times=1):
+    # The first three lookups are for the consumer's start, and for whether the topic has run out.
+    refusal = cluster.fault("ListOffsets", topic="a", error="INVALID_REQUEST", skip=3, times=1)
+    with refusal, cluster.requests("ListOffsets", errors_only=True) as refused:
         assert b"Warning: The latency" not in kcli(line).stderr
+    assert [request.fields["replica_id"] for request in refused] == [BEYOND_HIGH_WATERMARK]
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    "tool",
+    [
+        "perf consume gaps --latency",  # without a limit, it warns of any record that was there and is unread
+        "perf consume gaps --latency --client kafka-python",
+        "perf consume gaps --max-p99 2500ms",
+        "share-consumer-perf-test gaps --group gaps --max-p99 2500ms",
+    ],
+)
+def test_the_gaps_of_a_compacted_topic_are_no_unread_records(cluster, kcli, tool):
+    kcli("topics create gaps --partitions 1 --config cleanup.policy=compact --config delete.retention.ms=0")
+    kcli("configs --alter --group gaps --add-config share.auto.offset.reset=earliest")
+    producer = Producer({"bootstrap.servers": cluster.bootstrap, "batch.num.messages": 7})
+    for number in range(100):
+        producer.produce("gaps", b"value", key=str(number % 5))
+    producer.produce("gaps", None, key="4")  # the log also ends with a gap
+    assert producer.flush(SECONDS) == 0
+    cluster.compact("gaps")
+    cluster.compact("gaps")  # removes the tombstone
+    process = kcli(f"{tool} --duration 4s --json")
+    assert json.loads(process.stdout)["records"] == 4
+    assert b"The results leave out the last" in process.stderr
+    assert b"Warning: The latency" not in process.stderr
 
 
 @pytest.mark.long

@@ -108,6 +108,7 @@ def test_a_consumer_misses_its_limit_if_a_leader_does_not_say_whether_records_wa
         cluster.at(1, cluster.kill, 2)
         outcome = cluster.kcli(f"{CONSUME} --duration 2s --latency --max-p99 1s")
     assert (outcome.exit_code, outcome.data["limits"][0]["measured"]) == (MISSED, None)
+    assert "Records may be waiting. orders-1: " in outcome.stderr
     assert "Repeat the run when all leaders respond." in outcome.stderr
 
 
