@@ -174,6 +174,11 @@ def test_a_list_that_takes_no_name_advises_none_for_a_stray_word(tool):
     assert "and no spaces.\nOr omit it." in parse(f"{tool} --list --bootstrap-server a:9092 kafka2").err
 
 
+def test_a_config_after_the_address_of_a_list_is_not_taken_for_a_topic():
+    error = parse("topics --list --bootstrap-server a:9092 security.protocol=SSL").err
+    assert ("is not a valid argument here" in error, "--topic" in error) == (True, False)
+
+
 def test_an_empty_word_after_the_address_of_a_list_is_taken_for_an_unset_variable():
     assert "Is a shell variable unset?" in parse("topics --list --bootstrap-server a:9092 ''").err
 

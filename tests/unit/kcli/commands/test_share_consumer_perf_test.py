@@ -23,6 +23,14 @@ def test_result_row_lists_rates_before_the_record_count() -> None:
     assert render.shared(123_000, 1230, 331, (100, 1)) == "0.1173, 0.3541, 3712.9909, 1230, 331"
 
 
+@pytest.mark.parametrize(
+    ("elapsed_ms", "waited_ms", "is_long"),
+    [(10_000, 400, False), (10_000, 600, True), (600_000, 1900, False), (600_000, 2100, True)],
+)
+def test_the_last_wait_is_long_after_a_twentieth_of_the_run_or_two_seconds(elapsed_ms, waited_ms, is_long):
+    assert ShareConsumersResult((), elapsed_ms, False, 0, None, Latencies(), waited_ms).has_long_wait is is_long
+
+
 def test_json_matches_its_schema() -> None:
     result = ShareConsumersResult(
         (ShareConsumerResult("c-1", 3, 30, {}), ShareConsumerResult("c-2", 0, 0, {})), 12.5, True, 0, None, Latencies()

@@ -224,6 +224,11 @@ def test_defaults_that_are_shared_on_purpose_do_not_conflict(place, texts):
     assert (manifest.resources["topics", "a"]["partitions"], problems) == ("3", [])
 
 
+def test_a_shared_default_excuses_no_other_count_in_a_later_file_with_topics(place):
+    _, (problem,) = read_directory(place, first=FIRST, general="defaults: {partitions: 2}", last=LAST)
+    assert "partitions: 3 would also apply to a of first.yaml" in problem
+
+
 def read_directory(place, **texts):
     """Return the manifest of a directory with these files, and its problems without the directory's path."""
     write_directory(place, **texts)
