@@ -2,6 +2,7 @@ import json
 import subprocess
 import sys
 from contextlib import ExitStack
+from urllib.parse import quote
 
 import pytest
 from playwright.sync_api import expect
@@ -12,7 +13,7 @@ from tests.support.running.monitor_page import TRAP, MonitorPage, response_text,
 from tests.support.servers.broker import kcli
 from tests.support.servers.secured import ACCOUNTS
 from tests.support.waiting import free_port, until
-from tests.support.workloads.clients import produce
+from tests.support.workloads.clients import create_topic, produce
 
 VIEWS = (
     *("", "topics", "topic", "records", "dead-letters"),
@@ -148,6 +149,22 @@ def test_stop_in_a_dialog_cancels_its_moves_and_clears_their_throttles(editor, c
     assert b"throttled" not in kcli("configs", "--describe", "--entity-type", "brokers", *cluster.options).stdout
 
 
+def test_stop_asks_before_it_cancels_the_moves_of_others(editor, cluster, admin, topic: str) -> None:
+    other = create_topic(cluster.bootstrap, f"{topic}.other", 1, 1)
+    for name in (other, topic):
+        produce(cluster.bootstrap, name, [b"%d" % n + bytes(100_000) for n in range(100)])
+        editor.go("topic", name=name)
+        editor.preview("Change replicas", {"Replication factor": "2", "Replication throttle": "20kB per second"})
+        editor.press("Change replicas")
+        until(lambda name=name: name in {move.topic for move in admin.list_partition_reassignments()}, 60, "the moves")
+    editor.press("Stop")
+    expect(editor.dialog).to_contain_text(f"{other}-0 stays on")
+    expect(editor.dialog.get_by_role("button", name="Stop reassignments")).to_be_visible()
+    assert other in {move.topic for move in admin.list_partition_reassignments()}
+    editor.confirm()
+    assert not admin.list_partition_reassignments()
+
+
 def test_a_tab_follows_its_context_and_is_refused_by_the_monitor_of_another(browser, cluster, topic, tmp_path) -> None:
     def set_context(name: str, *options: str) -> None:
         line = [sys.executable, "-m", "kcli", "context", "set", name, *options]
@@ -187,6 +204,11 @@ def test_viewer_cannot_make_changes_and_editor_changes_are_audited(browser, clus
         with open_tab(browser, f"{url}#/topics", http_credentials={"username": "ann", "password": "touch"}) as page:
             expect(page.get_by_role("banner")).to_contain_text("ann")
             MonitorPage(page).change("Create topic", {"Name": "anns"})
+            address = f"?cluster={quote(cluster.options[1], safe='')}#/groups"
+            page.goto(f"{url}sign-in{address}")
+            expect(page).to_have_url(url + address)
+            page.goto(f"{url}?cluster=nope")
+            MonitorPage(page).shows("This monitor does not show a cluster nope.")
     lines = map(json.loads, (tmp_path / "kcli-kafka/monitor/audit.jsonl").read_text().splitlines())
     assert [(line["user"], line["event"]) for line in lines] == [("ann", "started"), ("ann", "done")]
 

@@ -13,7 +13,7 @@ from kcli.monitor.poll_loop import PollLoop
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script
 from tests.support.waiting import until
-from tests.unit.kcli.monitor.test_forms import EXAMPLES, fields_of
+from tests.unit.kcli.monitor.form_examples import EXAMPLES, fields_of
 
 ANN = Editor("ann", "127.0.0.1")
 FORMS = {fields["form"]: fields | {"password": "sesame"} for fields in map(fields_of, EXAMPLES)}
