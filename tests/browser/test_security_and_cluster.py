@@ -149,14 +149,18 @@ def test_stop_in_a_dialog_cancels_its_moves_and_clears_their_throttles(editor, c
     assert b"throttled" not in kcli("configs", "--describe", "--entity-type", "brokers", *cluster.options).stdout
 
 
-def test_stop_asks_before_it_cancels_the_moves_of_others(editor, cluster, admin, topic: str) -> None:
+def test_stop_asks_before_it_cancels_the_moves_of_others(editor, cluster, admin, topic: str, tmp_path) -> None:
     other = create_topic(cluster.bootstrap, f"{topic}.other", 1, 1)
     for name in (other, topic):
         produce(cluster.bootstrap, name, [b"%d" % n + bytes(100_000) for n in range(100)])
-        editor.go("topic", name=name)
-        editor.preview("Change replicas", {"Replication factor": "2", "Replication throttle": "20kB per second"})
-        editor.press("Change replicas")
-        until(lambda name=name: name in {move.topic for move in admin.list_partition_reassignments()}, 60, "the moves")
+    editor.go("topic", name=topic)
+    editor.preview("Change replicas", {"Replication factor": "2", "Replication throttle": "20kB per second"})
+    editor.press("Change replicas")
+    until(admin.list_partition_reassignments, 60, "the moves")
+    plan = tmp_path / "plan.json"
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": other, "partition": 0, "replicas": [0, 1, 2]}]}))
+    execute = ("reassign", "--execute", "--additional", "--reassignment-json-file", str(plan), "--throttle", "20000")
+    assert kcli(*execute, *cluster.options).returncode == 0
     editor.press("Stop")
     expect(editor.dialog).to_contain_text(f"{other}-0 stays on")
     expect(editor.dialog.get_by_role("button", name="Stop reassignments")).to_be_visible()
