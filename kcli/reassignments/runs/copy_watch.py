@@ -9,7 +9,7 @@ from kcli.printing import print_message
 from kcli.reassignments import queries
 from kcli.reassignments.rules.copies import Copy, busiest_writes, enough_throttle, throttle_warnings
 from kcli.reassignments.runs import render_runs
-from kcli.reassignments.runs.decisions.observation import Observation
+from kcli.reassignments.runs.decisions.observation import Observation, log_dirs_of
 from kcli.reassignments.runs.decisions.progress import WINDOW_MS, ProgressMeter, sizes_at
 from kcli.reassignments.runs.decisions.run_state import Decision, RunState
 from kcli.reassignments.runs.output import ProgressBar
@@ -49,7 +49,8 @@ class CopyWatch:
         if self._fixed_rate != state.throttle.fixed_rate:
             self._fixed_rate = state.throttle.fixed_rate
             self._meter.restart()
-        self._meter.record(decision.moving, decision.done, sizes_at(cluster.log_dirs, now_ms))
+        log_dirs = log_dirs_of(cluster.log_dirs, (copy.topic_partition for copy in decision.moving))
+        self._meter.record(decision.moving, decision.done, sizes_at(log_dirs, now_ms))
         waiting = {
             partition
             for wait, partitions in decision.waits.items()

@@ -92,7 +92,8 @@ def test_pending_moves_are_placed_on_disks_only_when_one_of_them_can_start(story
     story.ann.apply(plan(t=[(1,), (2,)]), options(10, batch_size=1))
     with counted_calls() as calls:
         story.play(5, story.ann)
-    assert calls["decide_starts"] > calls["choose_directories"] == 1
+    assert calls["decide_starts"] > calls["has_room_for_all"] == 1
+    assert not calls["choose_directories"]
     story.cluster.disks[2][0].used += 800 * MB
     assert story.finish(story.ann, step_s=10).failures == (
         "t-1: Not enough disk space: /data on broker 2 would be 50.0 MB above 95% of 1.0 GB.",

@@ -739,6 +739,14 @@ MOVING = (
         tests=(DISK_TESTS,),
     ),
     GuardBug(
+        name="all-moves-seem-to-have-room",
+        file="kcli/reassignments/rules/disk_order.py",
+        old="incoming[broker] += sizes.get(partition, 0)",
+        new="incoming[broker] += 0",
+        harm="a run skips its disk check, and a copy fills a disk",
+        tests=(DISK_TESTS,),
+    ),
+    GuardBug(
         name="copies-in-flight-take-no-room",
         file="kcli/reassignments/runs/decisions/observation.py",
         old="space.used + sum(lacking.get(directory, {}).values())",

@@ -1,12 +1,15 @@
 """The journal finds drains and demotions, however its files are formatted."""
 
 import json
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.reassignments.runs import journal, policy
+from kcli.reassignments.runs.live_entry import LiveEntry
+from kcli.reassignments.throttles.throttle_claims import ConfigKey, ThrottleClaim
 
 
 @pytest.fixture(autouse=True)
@@ -47,3 +50,16 @@ def test_a_corrupt_drain_does_not_hide_the_others():
     path = Path(journal.JOURNAL.directory, f"{corrupt_id}.json")
     path.write_text(path.read_text()[:-1])
     assert policy.remembered_brokers("here") == {2}
+
+
+def test_a_run_rereads_its_entry_after_a_change_by_others_but_not_after_its_own():
+    entry_id = save()
+    key = ConfigKey("broker", "1", "leader.replication.throttled.rate")
+    with closing(LiveEntry(journal.JOURNAL.read(entry_id))) as live:
+        assert not live.read_if_changed().stop_requested
+        live.record_claims({key: ThrottleClaim(None, "1")})
+        assert live.read_if_changed() is None
+        journal.JOURNAL.complete(entry_id, stop_requested=True)
+        live.record_claims({key: ThrottleClaim(None, "2")})
+        entry = live.read_if_changed()
+    assert (entry.stop_requested, entry.claims) == (True, {key: ThrottleClaim(None, "2")})
