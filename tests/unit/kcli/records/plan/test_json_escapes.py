@@ -7,7 +7,7 @@ from random import Random
 import pytest
 
 from kcli.client.pipeline.decoding import FetchedBatch
-from kcli.records.plan.json_escapes import MAX_DEPTH, unescaped
+from kcli.records.plan.json_escapes import MAX_DEPTH, has_needless_escapes, unescaped
 from kcli.records.plan.record_filter import record_filter
 from kcli_protocol.records.batch import Record, header
 from kcli_protocol.records.build import build
@@ -204,3 +204,11 @@ def test_an_array_in_a_string_is_unescaped_again():
 )
 def test_a_key_pattern_matches_bytes_or_characters(pattern, key, is_selected):
     assert record_filter(key_expression=pattern).selects(Record(0, 0, key.encode(), None)) == is_selected
+
+
+@pytest.mark.parametrize("before", [b"", b"\\", b"." * 2000 + b"\\", b'\\"' * 900])
+def test_a_needless_escape_is_found_at_any_distance_from_other_backslashes(before):
+    for distance in range(4100):
+        data = before + b"." * distance
+        assert has_needless_escapes(data + rb"\u0041")
+        assert not has_needless_escapes(data + rb"\u00fc")
