@@ -10,6 +10,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 
+from kcli.client.connection.cluster_pin import ClusterPin
+from kcli.client.transport import sockets
 from kcli_security import tls
 from kcli_security.security_error import SecurityError
 from kcli_server.security import handshake_errors
@@ -68,6 +70,19 @@ def test_both_sides_blame_an_expired_ca_and_accept_it_once_it_is_renewed():
     join("both.crt", "expired.crt", "new.crt")
     renewed = {"ssl.truststore.location": "both.crt"}
     shake_hands(tls.client_context(NODE | renewed), tls.server_context(mutual | renewed))
+
+
+@pytest.mark.parametrize(
+    ("alert", "advice"),
+    [
+        ("SSLV3_ALERT_CERTIFICATE_EXPIRED", "If only the CA has expired, renew it"),
+        ("TLSV13_ALERT_CERTIFICATE_REQUIRED", "set ssl.keystore.location"),
+    ],
+)
+def test_a_rejected_client_gets_the_advice_for_the_brokers_alert(alert, advice):
+    error = ssl.SSLError()
+    error.reason = alert
+    assert advice in sockets.closed_connection(("localhost", 9093), NODE, ClusterPin(), "ApiVersions", error).advice
 
 
 def test_a_truststore_with_the_serial_number_0_causes_no_warning():
