@@ -53,6 +53,12 @@ def test_a_single_zookeeper_broker_keeps_its_id_and_addresses_and_gets_a_control
     assert not result.keys() & {"zookeeper.connect", "broker.id"}
 
 
+def test_the_controller_avoids_the_ports_of_the_broker():
+    result = configs(SINGLE | {"KAFKA_LISTENERS": "A://:9099,B://:9100"})
+    assert result["listeners"] == "A://:9099,B://:9100,QUORUM://localhost:9101"
+    assert result["controller.quorum.voters"] == "1001@localhost:9101"
+
+
 def test_bitnamis_variables_get_its_defaults_and_its_cluster_id():
     variables = BITNAMI | {"KAFKA_KRAFT_CLUSTER_ID": "own", "KAFKA_CFG_TRANSACTION_STATE_LOG_MIN_ISR": "2"}
     result = configs(variables)
@@ -78,7 +84,11 @@ def test_bitnamis_variables_are_refused_if_a_listener_uses_tls_or_sasl(variables
     ("variables", "mounts", "expected"),
     [
         ({}, [], None),
-        ({}, ["/bitnami"], None),
+        ({}, ["/", "/bit", "/bitnami/kafka/config"], None),
+        ({}, ["/bitnami"], "/bitnami/kafka/data"),
+        (SINGLE, ["/bitnami/kafka"], "/bitnami/kafka/data"),
+        (SINGLE, ["/bitnami/kafka/data"], "/bitnami/kafka/data"),
+        (BITNAMI, [VOLUME, "/bitnami/kafka/config"], VOLUME),
         ({}, [VOLUME], VOLUME),
         (SINGLE, [], VOLUME),
         (BITNAMI, [], "/bitnami/kafka/data"),
