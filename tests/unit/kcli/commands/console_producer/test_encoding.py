@@ -20,6 +20,7 @@ IDS = {
 }
 HELLO = b"\x0ahello"
 ID_HEADER = ("__value_schema_id", framing.prefix(IDS["string"]))
+RAW_FIELDS = ("value", "value_base64")
 AT = msgpack.Timestamp(1)
 
 
@@ -39,7 +40,8 @@ def produced_after_advice(lines, options, remarks, registry_url=""):
         with pytest.raises(Failure) as rejection:
             produced_records(lines, options, registry_url)
         assert rejection.value.message == f"Line 1: the value has {remark}."
-        lines = [json.dumps(json.loads(line) | {"value": None, "value_base64": None}).encode() for line in lines]
+        kept = [[field for field in json.loads(line).items() if field[0] not in RAW_FIELDS] for line in lines]
+        lines = [json.dumps(dict(fields)).encode() for fields in kept]
     records, warnings = produced_records(lines, options, registry_url)
     assert warnings == []
     return records[0]

@@ -1,5 +1,6 @@
 """Without a format, the producer sends a line's bytes only if they mean what its decoded fields say."""
 
+import json
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
@@ -111,3 +112,42 @@ def test_a_decoded_field_that_no_format_reads_is_rejected(line, part):
 )
 def test_a_line_whose_fields_agree_is_sent(line):
     assert produced_records([line], "")[1] == []
+
+
+@pytest.mark.parametrize(
+    ("fields", "options", "sent"),
+    [
+        ({"value": None}, "--value-format json", None),
+        ({"value": {"n": 2}}, "--value-format json", b'{"n":2}'),
+        ({"value": None, "value_schema": {"type": "AVRO", "id": 1}}, "--schema s", None),
+        ({"value": '{"n": 2}', "value_schema": {"type": "AVRO", "id": 1}}, "--schema s", framing.prefix(1) + b"\2\4"),
+    ],
+)
+def test_an_evident_edit_of_the_raw_field_is_sent_only_without_the_decoded_one(registry_url, fields, options, sent):
+    edit = json.dumps({"offset": 0, "value_decoded": {"n": 1}, **fields}).encode()
+    with pytest.raises(Failure, match="value_decoded would be sent, but value differs"):
+        produced_records([edit], options, registry_url)
+    advised = json.dumps({"offset": 0, "value": fields["value"]}).encode()
+    assert produced_records([advised], options, registry_url)[0][0].value == sent
+
+
+def test_a_key_with_a_schema_is_not_removed_in_its_raw_field():
+    line = b'{"key": null, "key_decoded": [1], "key_schema": {"type": "JSON", "id": 3}, "value": "a"}'
+    with pytest.raises(Failure, match="key_decoded would be sent, but key differs"):
+        produced_records([line], "--key-format json")
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"value": "[1]"},
+        {"value": [2]},
+        {"value": None, "value_base64": "/w=="},
+        {"value": "[1]", "value_schema": {"type": "JSON", "guid": "0" * 32}},
+        {"key": None, "key_decoded": 7},
+    ],
+)
+def test_an_edit_of_the_decoded_field_is_sent(fields):
+    line = json.dumps({"offset": 0, "value_decoded": [2], **fields}).encode()
+    (record,), _ = produced_records([line], "--key-format json --value-format json")
+    assert record.value == b"[2]"
