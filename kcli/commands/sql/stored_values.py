@@ -35,6 +35,7 @@ Path = tuple[str | Every, ...]
 class Survey(NamedTuple):
     """Statistics about the non-null values of a field.
 
+    nested               how many values are objects or arrays
     numbers              how many values are JSON numbers
     finite, not_finite   how many are numbers or numeric strings; NaN and the infinities are always strings
     whole_digits, scale  the maximum number of digits before and after the decimal point
@@ -42,6 +43,7 @@ class Survey(NamedTuple):
 
     values: int
     empty_objects: int
+    nested: int
     numbers: int
     finite: int
     not_finite: int
@@ -94,6 +96,7 @@ class StoredValues:
         return Survey(
             *self._query(f"""
                 SELECT count(text), count(*) FILTER (kind = 'OBJECT' AND text = '{{}}'),
+                    count(*) FILTER (kind IN ('OBJECT', 'ARRAY')),
                     count(*) FILTER (kind IN ('BIGINT', 'UBIGINT', 'DOUBLE')), count(*) FILTER (parts.whole <> ''),
                     count(*) FILTER (text IN ('NaN', 'Infinity', '-Infinity')),
                     greatest(max(length(ltrim(parts.whole, '0')) + {exponent}), 0),

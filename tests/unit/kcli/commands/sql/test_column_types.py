@@ -453,3 +453,31 @@ def test_a_union_is_stored_and_exported_with_its_records(sales, duck, tmp_path):
 def test_the_numbers_of_a_union_are_never_sorted_as_strings(sales, statement):
     with pytest.raises(Failure, match="SQL would compare its numbers as strings"):
         sales.query(statement)
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        "value.id::VARCHAR = 'A-17'",
+        "value.id = 'A-17'",
+        "value.id IN ('A-17', 'B')",
+        "value.id LIKE 'A-%'",
+        "lower(value.id) = 'a-17'",
+        "value.id->>'$' = 'A-17'",
+        """value.id = '"A-17"'""",
+        "json_type(value.id) = 'VARCHAR' AND value.id::VARCHAR <> ''",
+    ],
+)
+def test_a_string_is_found_among_numbers(topic, condition):
+    topic.write_json({"n": 1, "id": 17}, {"n": 2, "id": "A-17"}, {"n": 3, "id": 3})
+    assert topic.query(f"SELECT value.n FROM t WHERE {condition}") == [(2,)]
+
+
+def test_a_string_is_found_in_a_field_that_a_schema_declares_as_a_number(topic):
+    topic.write(record(id="long"), {"id": 17}).write_json({"id": "A-17"})
+    assert topic.query("SELECT value.id::VARCHAR FROM t") == [("17",), ("A-17",)]
+
+
+def test_a_mixed_field_with_objects_keeps_their_fields_beside_a_cast(topic):
+    topic.write_json({"id": "A"}, {"id": {"n": 1}})
+    assert topic.query("SELECT value.id.n FROM t WHERE value.id::VARCHAR LIKE '{%'") == [("1",)]
