@@ -14,7 +14,9 @@ from kcli.records.ranges.key_hash import KeyHash
 
 def with_partitioner(route: Route, partitioner: str | None) -> Route:
     """Return the route whose keys are moved by `partitioner`. With None, it keeps its default."""
-    return route if partitioner is None else route._replace(partitioner=partitioner, moves_new_keys=not route.by_key)
+    if partitioner is None:
+        return route
+    return route._replace(partitioner=partitioner, moves_new_keys=not route.by_key and partitioner != "random")
 
 
 def choose_partitioner(route: Route, source_hash: KeyHash, *, is_compacted: bool) -> str | None:

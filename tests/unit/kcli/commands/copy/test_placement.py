@@ -120,3 +120,8 @@ def test_the_placement_is_open_until_a_key_was_moved() -> None:
     to_an_unwritten_target, from_a_grown_source = Route("a", "c", 3, 5), Route("a", "b", 4, 3)
     assert not placement.is_placed(to_an_unwritten_target, earlier, has_all_partitions=True)
     assert not placement.is_placed(from_a_grown_source, earlier, has_all_partitions=True)
+
+
+@pytest.mark.parametrize(("partitioner", "moves"), [(JAVA, True), ("random", False)])
+def test_only_a_partitioner_with_a_hash_moves_keys_that_get_another_schema_id(partitioner, moves):
+    assert placement.with_partitioner(Route("a", "b", 3, 3, None), partitioner).moves_new_keys == moves
