@@ -221,7 +221,8 @@ def test_a_record_of_another_subject_stays_undecoded(schema_type, other, named, 
     decoder = by_subject(schemas, name)
     assert (decoder.value(framing.prefix(2) + body) is None, decoder.has_doubts) == (False, False)
     assert (decoder.value(framing.prefix(1) + body), decoder.has_doubts) == (None, True)
-    assert decoder.problems()[0].startswith(f"1 value was not decoded: its schema 1 is not a version of {name}.")
+    shown = {"s": "s", "2": "the schema 2"}[name]
+    assert decoder.problems()[0].startswith(f"1 value was not decoded: its schema 1 is not a version of {shown}.")
 
 
 def test_the_versions_of_a_type_are_read_if_the_registry_does_not_list_their_subjects():

@@ -85,6 +85,12 @@ def test_two_definitions_of_an_avro_type_are_rejected(files):
         encoded(LARGE, "order.avsc")
 
 
+def test_a_primitive_type_is_the_same_in_its_long_form():
+    items = {"a.avsc": record("Item", n="int"), "b.avsc": record("Item", n={"type": "int"})}
+    save({"order.avsc": record("Order", item="Item"), **items})
+    assert encoded({"item": {"n": 1}}, "order.avsc") == b"\2"
+
+
 def test_avro_files_may_refer_to_each_other_and_have_defaults():
     member = record("Member", team=["null", "Team"])
     member["fields"].append({"name": "age", "type": "int", "default": 3})
