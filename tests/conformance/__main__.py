@@ -98,10 +98,13 @@ TABLE: list[tuple[str, Callable[[Bench], str]]] = [
     ("update: a lost replica that kcli 1.1.0 has stored", updates.lost_replica_of("1.1.0")),
     ("update: a lost replica that kcli 1.2.1 has stored", updates.lost_replica_of("1.2.1")),
     ("update: a lost replica while only some nodes are updated", updates.lost_replica_during_update),
-    ("update: from kcli 0.1, all nodes at once", updates.from_release(updates.VERSION_0_1, node_by_node=False)),
+    *(
+        (f"update: from kcli {version}, all nodes at once", updates.from_release(commit, node_by_node=False))
+        for version, commit in [*updates.RELEASES.items()][:3]
+    ),
     *(
         (f"update: from kcli {version}, node by node", updates.from_release(commit, node_by_node=True))
-        for version, commit in [*updates.RELEASES.items()][1:]
+        for version, commit in [*updates.RELEASES.items()][3:]
     ),
     *(
         (f"update: the journal of kcli {version}", updates.journal_of_release(commit))
