@@ -106,3 +106,9 @@ def test_a_pem_key_with_an_old_cipher_is_read_with_its_password(cipher):
     shake_hands(tls.client_context({"ssl.truststore.location": "ca.crt"}), server)
     with pytest.raises(SecurityError, match="Cannot use the TLS files"):
         tls.server_context(NODE | {"ssl.key.password": "wrong"})
+
+
+def test_a_plain_key_of_another_certificate_is_rejected():
+    join("node.pem", "ca.key", "node.crt")
+    with pytest.raises(SecurityError, match="Cannot use the TLS files"):
+        tls.server_context(NODE)

@@ -66,7 +66,9 @@ def test_a_prefixed_security_config_is_harmless_only_beside_the_config_that_it_c
     copy = "client.sasl.jaas.config"
     assert known_configs.unknown_configs([copy, "sasl.jaas.config"]) == [known_configs.UnknownConfig(copy, None, False)]
     assert known_configs.unknown_configs([copy, "sasl.mechanism"])[0].affects_connection
-    assert known_configs.unknown_configs(["securty.protocol", "protocol"])[0].affects_connection
+    assert ("securty.protocol", "security.protocol", True) in known_configs.unknown_configs(
+        ["securty.protocol", "protocol"]
+    )
 
 
 def test_typo_in_a_connection_config_name_is_always_detected() -> None:

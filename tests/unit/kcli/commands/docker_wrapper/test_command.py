@@ -31,6 +31,13 @@ def test_setup_writes_server_properties_and_formats_new_directories(home: Path) 
     assert (out, err, code) == ("All of the log directories are already formatted.\n", "", 0)
 
 
+def test_a_mounted_file_replaces_the_default_one(home: Path) -> None:
+    mounted = NODE + LISTENERS + "num.partitions=3\n"
+    (home / "mounted" / "server.properties").write_text(mounted)
+    assert run(SETUP.split(), None, home)[1:] == ("", 0)
+    assert (home / "final" / "server.properties").read_text() == mounted
+
+
 def test_a_carriage_return_after_the_cluster_id_is_removed(home: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CLUSTER_ID", "orders\r")
     assert run(SETUP.split(), None, home)[1:] == ("", 0)

@@ -106,3 +106,22 @@ def test_an_anonymous_volume_is_not_the_users():
         f"62 52 8:1 /var/lib/docker/volumes/shop_kafka/_data {VOLUME} rw - ext4 /dev/sda1 rw\n"
     )
     assert log_directory.user_mounts(mount_info) == {VOLUME}
+    assert log_directory.user_mounts(None) == set()
+
+
+@pytest.mark.parametrize(
+    ("default", "users", "existing", "may_move"),
+    [
+        ({}, {}, [], True),
+        ({}, {}, ["/tmp/kafka-logs"], False),
+        ({}, {"log.dir": "/tmp/mine"}, [], False),
+        ({"log.dirs": "/tmp/combined"}, {}, ["/tmp/kafka-logs"], True),
+        ({"log.dirs": "/data"}, {}, [], False),
+    ],
+)
+def test_records_move_only_from_a_new_directory_in_tmp_that_nobody_has_chosen(default, users, existing, may_move):
+    assert log_directory.is_temporary(default | users, users, lambda path: path in existing) == may_move
+
+
+def test_a_container_without_variables_is_not_taken_for_a_zookeeper_broker():
+    assert script({}) == script({"KCLI_SINGLE_BROKER": "true"}) == ""
