@@ -568,6 +568,29 @@ def test_a_plan_that_is_cancelled_in_parts_keeps_permanent_rates(story, ann, per
     assert story.configs() == permanent
 
 
+@pytest.mark.parametrize("line", ["verify PLAN", "cancel PLAN"])
+def test_the_last_plan_that_uses_the_rate_of_an_earlier_one_restores_it(story, ann, permanent, line):
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    ann("execute PLAN --throttle 5MB --additional", b=[(1,)])
+    ann("cancel PLAN", a=[(1,)])
+    assert story.configs()["1"][FOLLOWER_RATE] == str(MB)
+    story.play(200 if line == "verify PLAN" else 0)
+    assert "broker" in "".join(ann(f"{line} --dry-run", b=[(1,)]))
+    ann(line, b=[(1,)])
+    assert story.configs() == permanent
+
+
+def test_cancel_keeps_the_throttle_of_another_plan_of_this_machine(story, ann):
+    story.topic("a", (0,))
+    story.topic("b", (2,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    throttled = story.configs()
+    ann("execute PLAN --additional", b=[(3,)])
+    ann("cancel PLAN", b=[(3,)])
+    assert story.configs() == throttled
+
+
 def test_cancel_leaves_the_permanent_rate_of_a_dead_broker_to_the_command_that_it_suggests(story, ann, permanent):
     ann("execute PLAN --throttle 5MB", a=[(1,)])
     story.cluster.kill_broker(1)
