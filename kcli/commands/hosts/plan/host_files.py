@@ -10,6 +10,7 @@ from kcli.commands.hosts.plan import voters
 from kcli_protocol.properties import format_properties
 
 LAUNCHER, KEEPER, NODES, PROGRAM = "kcli", "keeper.py", "nodes.json", "program"
+NEW_MIN_ISR = "new-min-isr"  # not empty while a changed min.insync.replicas still has to reach the dynamic default
 UNIT = "kcli-kafka.service"
 UNIT_PATH = f"/etc/systemd/system/{UNIT}"
 PRIVATE, READABLE, EXECUTABLE = 0o600, 0o644, 0o755  # configs and `environment` may contain passwords

@@ -77,6 +77,18 @@ def test_a_restart_that_fails_does_not_lose_a_new_min_isr(hosts):
     assert hosts.world.configs[""] == {"min.insync.replicas": "2"}
 
 
+def test_a_repeated_up_sets_the_min_isr_that_an_interrupted_one_has_written(hosts):
+    hosts.script("set '' min.insync.replicas=1")
+    hosts("stop --yes")
+    hosts.edit("settings: {}", "settings: {min.insync.replicas: 2}")
+    hosts.hosts["host3"].hooks["serve"] = fail_with("Connection closed.")
+    assert (hosts("up --yes")[-6:], hosts.world.configs[""]) == ("exit 1", {"min.insync.replicas": "1"})
+    hosts.hosts["host3"].hooks.clear()
+    assert "! Changed the cluster's dynamic default of min.insync.replicas from 1 to 2." in hosts("up --yes")
+    hosts.script("set '' min.insync.replicas=3")
+    assert "!" not in hosts("up --yes")
+
+
 @pytest.mark.parametrize("default", ["min.insync.replicas=2", "num.io.threads=12"])
 def test_a_min_isr_that_takes_effect_gets_no_warning(hosts, default):
     hosts.script(f"set '' {default}")
