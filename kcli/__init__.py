@@ -9,4 +9,4 @@ KAFKA_VERSION = "4.4.0"  # the release whose tools, messages and protocol kcli m
 
 def version_line() -> str:
     """Return the output of `kcli --version`. Scripts parse it by word position, so new words belong at the end."""
-    return f"kcli {__version__} (Kafka {KAFKA_VERSION} tools) [pure Python]"
+    return f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)"

@@ -12,7 +12,6 @@ from kcli.manifests.notation.values import in_order
 from kcli.report import printable
 from kcli.text.units import count_of
 
-DRY_RUN = "Nothing was changed (--dry-run).\n"
 # Lists of problems and of losses have at most this many lines.
 MAX_PROBLEMS = 50
 MAX_LOSSES = 40

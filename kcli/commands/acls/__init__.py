@@ -19,7 +19,7 @@ ACTIONS = {
         "listing.list_acls",
         plan.ListRequest,
         schema="list",
-        ignored=("operation", "force", "dry-run", "yes"),
+        ignored=("operation", "force", "yes"),
     ),
     "add": options.Action(
         "Add ACLs.",

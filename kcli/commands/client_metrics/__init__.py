@@ -25,14 +25,14 @@ ACTIONS = {
         "subscriptions.describe",
         plan.DescribeRequest,
         schema="subscriptions",
-        ignored=("dry-run", "yes"),
+        ignored=("yes",),
     ),
     "list": options.Action(
         "List the names of subscriptions.",
         "subscriptions.list_names",
         plan.ListRequest,
         schema="subscriptions",
-        ignored=("dry-run", "yes"),
+        ignored=("yes",),
     ),
     "received": options.Action(
         "Show the last metrics of each client (only kcli's brokers keep them).",

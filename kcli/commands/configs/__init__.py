@@ -39,7 +39,7 @@ ACTIONS = {
         "describe.describe",
         DescribeRequest,
         schema="describe",
-        ignored=("add-config-file", "dry-run", "yes"),
+        ignored=("add-config-file", "yes"),
     ),
     "alter": options.Action(
         "Change the configs of an entity.",

@@ -30,7 +30,7 @@ ACTIONS = {
         "tokens.describe",
         tokens.DescribeRequest,
         schema="describe",
-        ignored=("renewer-principal", "dry-run", "yes"),
+        ignored=("renewer-principal", "yes"),
     ),
 }
 EXAMPLES = """

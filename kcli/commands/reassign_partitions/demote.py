@@ -44,7 +44,5 @@ def demote(admin: Admin | None, brokers: tuple[int, ...], end: bool, plan_option
     return show_and_execute(admin, planner, plan_options)
 
 
-# A demotion copies nothing. Scripts may still pass it the options of all planners.
-for parameter in demote.params:
-    if isinstance(parameter, click.Option) and parameter.name in COPY_OPTIONS:
-        parameter.hidden = True
+# A demotion copies nothing.
+demote.params = [parameter for parameter in demote.params if parameter.name not in COPY_OPTIONS]

@@ -117,11 +117,11 @@ def with_pace_options(function: Callable[..., Result]) -> Callable[..., Result]:
     @wraps(function)
     def run(
         *,
-        throttle: str | None,
-        moves_per_broker: int | None,
+        throttle: str | None = None,
+        moves_per_broker: int | None = None,
         batch_size: int | None,
-        max_moving_bytes: str | None,
-        max_disk: float | None,
+        max_moving_bytes: str | None = None,
+        max_disk: float | None = None,
         abort_on: str | None,
         broker_timeout: int | None,
         interval: int,

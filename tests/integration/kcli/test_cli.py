@@ -74,7 +74,7 @@ def test_listing_topics_imports_no_heavy_modules() -> None:
 
 @pytest.mark.parametrize("args", [["--version"], ["--version", "--debug"]])
 def test_version_option_prints_the_kcli_and_kafka_versions(args: list[str]) -> None:
-    assert kcli(*args).communicate() == (f"kcli {__version__} (Kafka {KAFKA_VERSION} tools) [pure Python]\n", "")
+    assert kcli(*args).communicate() == (f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)\n", "")
 
 
 def test_internal_error_prints_no_traceback_without_debug() -> None:
