@@ -50,7 +50,7 @@ def test_pipes_and_files_carry_every_byte(kcli, topic, home):
 
 
 def test_text_is_written_as_utf_8_with_line_feeds(kcli, topic):
-    for encoding in ("utf-8-sig", "utf-16"):
+    for encoding in ("utf-8-sig", "utf-8"):
         kcli(f"produce {topic}", stdin="é日本\r\n".encode(encoding))
     consumed = kcli.run(f"consume {topic} --from-beginning --max-messages 2 --group 日本{topic}")
     assert consumed.stdout.decode() == "é日本\n" * 2

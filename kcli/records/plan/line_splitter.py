@@ -1,6 +1,6 @@
 """Split input that arrives in pieces into lines.
 
-Lines are bytes, and are only decoded if the input begins with a byte order mark. As in Java, a line ends at a line
+Lines are bytes. The byte order mark of UTF-8 is removed, and UTF-16 is rejected. As in Java, a line ends at a line
 feed, a carriage return, or both. With `lf`, only a line feed ends a line, and byte order marks are data: for input that
 is not text. With `crlf`, a line ends at a line feed, with or without a carriage return before it. A delimiter
 takes the place of the line feed of `lf`.
@@ -15,7 +15,7 @@ CRLF = "crlf"
 ENDINGS = (LF, CRLF)
 MAX_LINE_BYTES = 1 << 30
 KEEP = "To keep all bytes unchanged: --reader-property line.ending=lf"
-MARKS = {codecs.BOM_UTF8: "utf-8", codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
+MARKS = (codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 LONGEST_MARK = max(map(len, MARKS))
 
 
@@ -37,7 +37,6 @@ class LineSplitter:
         self.notice: str | None = None
         # The first bytes, while they may be part of a byte order mark.
         self._start: bytes | None = b"" if self._ending != LF else None
-        self._decoder: codecs.IncrementalDecoder | None = None
         self._has_notified = False  # whether the user was warned that a lone carriage return ends a line
         self._ended_with_return = False  # whether the last piece ended with a \r
         self._rest: list[bytes] = []  # the pieces of an incomplete line
@@ -47,7 +46,7 @@ class LineSplitter:
     @property
     def splits_at_line_feeds(self) -> bool:
         """Whether the lines so far are also those that tail and sed see."""
-        return self._delimiter == b"\n" and not (self._decoder or self._has_notified)
+        return self._delimiter == b"\n" and not self._has_notified
 
     @property
     def has_incomplete_line(self) -> bool:
@@ -57,7 +56,7 @@ class LineSplitter:
     def feed(self, piece: bytes) -> list[bytes]:
         """Return the lines that this piece of input completes.
 
-        Raises Failure: a line is too long, or cannot be decoded.
+        Raises Failure: a line is too long, or the input is UTF-16.
         """
         if self._start is not None:
             piece = self._start + piece
@@ -66,8 +65,6 @@ class LineSplitter:
                 self._start = piece
                 return []
             piece = self._strip_byte_order_mark(piece)
-        if self._decoder:
-            piece = self._decode(piece, final=False)
         if piece and self._ending != LF and (self._ended_with_return or b"\r" in piece):
             piece = self._unify_line_ends(piece)
         lines = (self._undecided + piece).split(self._delimiter)
@@ -85,8 +82,6 @@ class LineSplitter:
         """Finish the input, and return its last line if that has no line ending."""
         piece = self._start or self._undecided
         self._start = None
-        if self._decoder:
-            piece += self._decode(b"", final=True)
         self._keep(piece)
         return [b"".join(self._rest)] if self._rest else []
 
@@ -98,22 +93,11 @@ class LineSplitter:
             raise Failure(f"A line has more than {MAX_LINE_BYTES} bytes")
 
     def _strip_byte_order_mark(self, piece: bytes) -> bytes:
-        for mark, encoding in MARKS.items():
-            if piece.startswith(mark):
-                if encoding == "utf-8":
-                    self.notice = f"The byte order mark at the start of the input is removed. {KEEP}"
-                else:
-                    self.notice = f"The input is UTF-16 text; it is converted to UTF-8. {KEEP}"
-                    self._decoder = codecs.getincrementaldecoder(encoding)()
-                return piece[len(mark) :]
-        return piece
-
-    def _decode(self, piece: bytes, *, final: bool) -> bytes:
-        assert self._decoder, "only called for UTF-16"
-        try:
-            return self._decoder.decode(piece, final).encode()
-        except UnicodeError as error:
-            raise Failure("The input has a byte order mark for UTF-16, but is not UTF-16 text", KEEP) from error
+        if piece.startswith(codecs.BOM_UTF8):
+            self.notice = f"The byte order mark at the start of the input is removed. {KEEP}"
+        elif piece.startswith(MARKS):
+            raise Failure("The input begins with the byte order mark of UTF-16", f"Save it as UTF-8. {KEEP}")
+        return piece.removeprefix(codecs.BOM_UTF8)
 
     def _unify_line_ends(self, piece: bytes) -> bytes:
         """Return a piece of input with its line endings converted to line feeds."""

@@ -220,3 +220,12 @@ def test_missing_credentials_are_blamed_on_their_source(tmp_path: Path, monkeypa
 def test_an_endless_file_is_not_a_jaas_file() -> None:
     with pytest.raises(SecurityError, match="is not a JAAS file"):
         jaas.entry_in_file({"KAFKA_OPTS": "-Djava.security.auth.login.config=/dev/zero"}, "PLAIN", "KafkaClient")
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_a_jaas_file_is_read_as_windows_saves_it(tmp_path: Path, encoding: str) -> None:
+    module = "org.apache.kafka.common.security.plain.PlainLoginModule"
+    text = f'KafkaClient {{\r\n// ours\r\n{module} required username="ann" password="x";\r\n}};\r\n'
+    (tmp_path / "jaas.conf").write_bytes(text.encode(encoding))
+    opts = {"KAFKA_OPTS": f"-Djava.security.auth.login.config={tmp_path / 'jaas.conf'}"}
+    assert jaas.options(jaas.entry_in_file(opts, "PLAIN", "KafkaClient") or "")["username"] == "ann"

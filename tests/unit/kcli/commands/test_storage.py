@@ -226,6 +226,12 @@ def test_usage_errors_have_argparses_messages(line: str, words: str, work: Path)
     assert "Try 'kcli storage" in err or "Did you mean format?" in err
 
 
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
+def test_an_argument_file_is_read_as_windows_saves_it(work: Path, encoding: str) -> None:
+    (work / "arguments").write_bytes("version-mapping\r\n-r\r\n4.0\r\n".encode(encoding))
+    assert storage(work, "@arguments") == storage(work, "version-mapping", "-r", "4.0")
+
+
 def test_options_can_be_abbreviated_and_repeated(work: Path) -> None:
     out, err, code = storage(work, "format", "--clu", "first", "--cluster-id=last", "--conf", "node.properties")
     assert (err, code) == ("", 0)

@@ -164,3 +164,11 @@ def test_fields_that_resemble_known_ones_cause_a_warning() -> None:
     assert documents.mistyped_fields(plan, "reassignment", "b.json") == [
         "Warning: b.json has the field partitions[].logDirs, which is ignored. Did you mean log_dirs?"
     ]
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_saved_generate_output_is_loaded_in_any_encoding(tmp_path: Path, encoding: str) -> None:
+    plan = '{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[%d]}]}'
+    proposed, current = documents.HEADINGS
+    (tmp_path / "out").write_bytes(f"{current}\r\n{plan % 1}\r\n\r\n{proposed}\r\n{plan % 2}\r\n".encode(encoding))
+    assert documents.load(str(tmp_path / "out"), "reassignment")["partitions"][0]["replicas"] == [2]

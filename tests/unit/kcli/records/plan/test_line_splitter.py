@@ -46,12 +46,7 @@ def test_a_delimiter_is_found_wherever_the_pieces_end(seed: int, delimiter: byte
         (None, b"\xef\xbb\xbfa\n", [b"a"]),
         (None, b"\xef\xbb", [b"\xef\xbb"]),
         (None, b"\xef\n\xbb\xbf", [b"\xef", b"\xbb\xbf"]),
-        (
-            None,
-            "\ufeffgrün\r\n消息\r\n\U0001f600".encode("utf-16-le"),
-            ["grün".encode(), "消息".encode(), "😀".encode()],
-        ),
-        (None, "\ufeffgrün\n".encode("utf-16-be"), ["grün".encode()]),
+        (LF, b"\xff\xfea\0\n", [b"\xff\xfea\0"]),
     ],
 )
 def test_splitter_handles_byte_order_marks_and_configured_line_endings(
@@ -64,7 +59,6 @@ def test_splitter_handles_byte_order_marks_and_configured_line_endings(
     ("text", "words"),
     [
         (b"\xef\xbb\xbfa\n", "The byte order mark at the start of the input is removed."),
-        ("\ufeffa\n".encode("utf-16-le"), "The input is UTF-16 text; it is converted to UTF-8."),
         (b"a\rb\n", "A carriage return alone also ends a line, as in Kafka's tool."),
         (b"a\r\nb\r\n", ""),
     ],
@@ -76,9 +70,11 @@ def test_unusual_encodings_and_line_ends_are_reported(text: bytes, words: str) -
     assert bool(splitter.notice) == bool(words)
 
 
-def test_invalid_utf_16_after_a_byte_order_mark_is_reported() -> None:
-    with pytest.raises(Failure, match="byte order mark for UTF-16, but is not"):
-        split(b"\xff\xfe\x00\xd8\x00\x00\n")
+@pytest.mark.parametrize("size", [1, 100])
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be"])
+def test_utf_16_is_rejected(encoding: str, size: int) -> None:
+    with pytest.raises(Failure, match="begins with the byte order mark of UTF-16"):
+        split("\ufeffgrün\n".encode(encoding), None, size)
 
 
 def test_unknown_line_ending_is_rejected() -> None:
