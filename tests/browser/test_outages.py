@@ -2,6 +2,7 @@
 
 import json
 
+import pytest
 from playwright.sync_api import expect
 
 from kcli.client.admin import connect
@@ -35,47 +36,55 @@ VIEWS = (
 )
 
 
-def test_every_view_says_what_is_unknown_and_recovers(browser, broker_kind, tmp_path) -> None:
-    with Cluster(tmp_path, properties=CONFIGS, make=broker_kind) as cluster:
-        create_topic(cluster.bootstrap, "orders", 1, 3)
-        produce(cluster.bootstrap, "orders", [b"1"])
-        with connect(target.connection(cluster.bootstrap, None)) as admin:
-            admin.create_topics([NewTopic("old", 1)])
-            require(
-                admin.alter_group_offsets({"billing": {TopicPartition("orders", 0): CommittedOffset(0)}})["billing"]
-            )
-            coordinator = admin.describe_groups(["billing"])["billing"].coordinator.id
-        victims = [cluster.nodes[coordinator], cluster.nodes[coordinator - 1]]
-        options = ("--interval", "1", "--allow-changes", "--bootstrap-server", cluster.nodes[coordinator - 2].bootstrap)
-        options += ("--command-property", "default.api.timeout.ms=8000")
-        with running_monitor(tmp_path, *options) as url, open_tab(browser, url) as page:
-            editor = MonitorPage(page)
-            editor.go("topic", name="old")
-            editor.preview("Delete topic")
-            for node in victims:
-                node.kill()
-            editor.press("Delete topic")
-            expect(editor.dialog.locator(".outcome")).to_have_text("Result unknown", timeout=120_000)
-            expect(editor.dialog).not_to_contain_text("/dev/fd")
-            editor.press("Close")
-            for view, name, text, _ in VIEWS:
-                editor.go(view, name=name)
-                editor.shows(text)
-                expect(page.locator("#trouble")).to_contain_text("No active controller responds")
-                expect(editor.main.locator(".badge.good", has_text="in sync")).to_have_count(0)
-            totals = json.loads(response_text(url, "overview"))["totals"]
-            assert (totals["lag"], totals["partitionsWithoutLeader"]) == (None, None)
+@pytest.fixture
+def cluster(tmp_path, broker_kind):
+    cluster = Cluster(tmp_path, properties=CONFIGS, make=broker_kind)
+    try:
+        cluster.up()
+        yield cluster
+    finally:
+        for node in cluster.nodes:
+            node.kill()
 
-            editor.go("broker", name=coordinator)
-            editor.shows(f"Broker {coordinator} does not answer.")
-            for node in victims:
-                node.launch()
-            for node in victims:
-                node.wait_ready()
-            editor.shows("Changing it needs a restart.")
-            until(lambda: '"lag":1}' in response_text(url, "overview"), 60, "the group")
-            for view, name, _, text in VIEWS:
-                editor.go(view, name=name)
-                editor.shows(text)
-                expect(editor.main).not_to_contain_text("does not respond")
-                expect(page.locator("#trouble")).to_be_hidden()
+
+def test_every_view_says_what_is_unknown_and_recovers(browser, cluster, tmp_path) -> None:
+    create_topic(cluster.bootstrap, "orders", 1, 3)
+    produce(cluster.bootstrap, "orders", [b"1"])
+    with connect(target.connection(cluster.bootstrap, None)) as admin:
+        admin.create_topics([NewTopic("old", 1)])
+        require(admin.alter_group_offsets({"billing": {TopicPartition("orders", 0): CommittedOffset(0)}})["billing"])
+        coordinator = admin.describe_groups(["billing"])["billing"].coordinator.id
+    victims = [cluster.nodes[coordinator], cluster.nodes[coordinator - 1]]
+    options = ("--interval", "1", "--allow-changes", "--bootstrap-server", cluster.nodes[coordinator - 2].bootstrap)
+    options += ("--command-property", "default.api.timeout.ms=8000")
+    with running_monitor(tmp_path, *options) as url, open_tab(browser, url) as page:
+        editor = MonitorPage(page)
+        editor.go("topic", name="old")
+        editor.preview("Delete topic")
+        for node in victims:
+            node.kill()
+        editor.press("Delete topic")
+        expect(editor.dialog.locator(".outcome")).to_have_text("Result unknown", timeout=120_000)
+        expect(editor.dialog).not_to_contain_text("/dev/fd")
+        editor.press("Close")
+        for view, name, text, _ in VIEWS:
+            editor.go(view, name=name)
+            editor.shows(text)
+            expect(page.locator("#trouble")).to_contain_text("No active controller responds")
+            expect(editor.main.locator(".badge.good", has_text="in sync")).to_have_count(0)
+        totals = json.loads(response_text(url, "overview"))["totals"]
+        assert (totals["lag"], totals["partitionsWithoutLeader"]) == (None, None)
+
+        editor.go("broker", name=coordinator)
+        editor.shows(f"Broker {coordinator} does not answer.")
+        for node in victims:
+            node.launch()
+        for node in victims:
+            node.wait_ready()
+        editor.shows("Changing it needs a restart.")
+        until(lambda: '"lag":1}' in response_text(url, "overview"), 60, "the group")
+        for view, name, _, text in VIEWS:
+            editor.go(view, name=name)
+            editor.shows(text)
+            expect(editor.main).not_to_contain_text("does not respond")
+            expect(page.locator("#trouble")).to_be_hidden()
