@@ -15,6 +15,7 @@ from kcli.logs import partition_directory, record_lookup, render, replica_compar
 from kcli.logs.replica_comparison import Comparison
 from kcli.report import Report
 from kcli.text import parse_timestamps as timestamps
+from kcli.text.joining import join_lines
 
 EXAMPLES = """
     kcli log explain orders-0 1234
@@ -139,4 +140,4 @@ def _difference(paths: tuple[str, str], comparison: Comparison) -> str:
     for path, end, other_end in zip(paths, comparison.ends, reversed(comparison.ends), strict=True):
         if end > other_end:
             lines.append(f"{path} continues to offset {end - 1}.")
-    return "".join(f"{line}\n" for line in lines) or "Both are empty.\n"
+    return join_lines(lines) or "Both are empty.\n"

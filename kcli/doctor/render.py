@@ -14,6 +14,7 @@ from kcli.doctor.plan import checks_needing
 from kcli.errors import FEW, few_of
 from kcli.report import printable
 from kcli.text.format_timestamps import format_utc
+from kcli.text.joining import join_lines
 from kcli.text.shell_commands import line
 from kcli.text.units import count_of, format_duration, format_size
 from kcli.text.wrapping import wrap_advice, wrap_command, wrap_sentence
@@ -101,7 +102,7 @@ def text(
             lines += wrap_sentence(INDENT + sentence, columns, INDENT)
     if snapshot.not_offered:
         lines += wrap_sentence(not_offered(snapshot, checks), columns)
-    return "".join(f"{line}\n" for line in (*lines, *wrap_sentence(summary(findings, snapshot, checks), columns)))
+    return join_lines((*lines, *wrap_sentence(summary(findings, snapshot, checks), columns)))
 
 
 def _summarized(findings: Sequence[Finding]) -> list[tuple[Finding, list[Fact]]]:

@@ -21,6 +21,7 @@ from kcli.groups.reset_scenario import Offsets, Partitions, ResetScenario
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.report import Report
+from kcli.text.joining import join_lines
 from kcli.text.units import count_of
 
 
@@ -134,7 +135,7 @@ class GroupReset(ABC):
         if request.execute:
             lines += [f"Reset group {name} in {count_of(count, 'partition')}." for name, count in counts.items()]
         advice = None if request.execute or request.dry_run else "To reset these offsets, add --execute."
-        return report._replace(text="".join(f"{line}\n" for line in lines), advice=advice)
+        return report._replace(text=join_lines(lines), advice=advice)
 
     def warn_of_new_group(self, name: str) -> None:
         """Warn that the reset would create a group. Scripts get the warning only if the name seems mistyped."""

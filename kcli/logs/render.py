@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from typing import Any, Protocol
 
 from kcli.text.format_timestamps import format_utc
+from kcli.text.joining import join_lines
 
 SHOWN_BYTES = 60
 
@@ -36,7 +37,7 @@ def explanation(head: str, steps: Sequence[Step], record: Record | None, result:
     if record:
         when = f"{format_utc(record.timestamp_ms)} ({record.timestamp_ms})"
         lines.append(f"   timestamp: {when}  key: {short_value(record.key)}  value: {short_value(record.value)}")
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)
 
 
 def record_data(record: Record) -> dict[str, Any]:

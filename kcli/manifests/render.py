@@ -10,6 +10,7 @@ from kcli.manifests.model import ACLS, ID, USERS, Change, Cost, Plan, Problem, S
 from kcli.manifests.notation import acl_sentences
 from kcli.manifests.notation.values import in_order
 from kcli.report import printable
+from kcli.text.joining import join_lines
 from kcli.text.units import count_of
 
 # Lists of problems and of losses have at most this many lines.
@@ -69,7 +70,7 @@ def plan_text(plan: Plan, cluster: str) -> str:
         _block("What may break:", (f"! {warning}" for warning in plan.warnings)),
         [*plan.notes, summary(plan)],
     ]
-    return "\n".join("".join(f"{line}\n" for line in block) for block in blocks if block)
+    return "\n".join(join_lines(block) for block in blocks if block)
 
 
 def _block(heading: str, lines: Iterable[str]) -> list[str]:

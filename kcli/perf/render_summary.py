@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from kcli.perf.latency_kinds import LATENCY_KINDS, Period, percentiles
 from kcli.perf.model import per_second
+from kcli.text.joining import join_lines
 from kcli.text.tables import labelled_lines, table_text
 from kcli.text.units import format_duration, format_size
 
@@ -29,7 +30,7 @@ def summary(tool: str, facts: Mapping[str, str], verb: str, result: Period) -> s
         if (figures := percentiles(period, kind))
     ]
     table = "\n" + table_text(HEADINGS, rows, right=range(1, len(HEADINGS))) if rows else ""
-    return "".join(f"{line}\n" for line in lines) + table
+    return join_lines(lines) + table
 
 
 def throughput(records: int, size: int, elapsed_ms: float) -> str:

@@ -21,6 +21,7 @@ from kcli.groups.connected import own_connection
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import resets as render
 from kcli.report import Report
+from kcli.text.joining import join_lines
 from kcli_protocol.errors import ErrorCode
 
 history = change_history.history_command(
@@ -62,7 +63,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     lines = [f"Offsets are as they were before {change.what}{'.' if is_shown else ':'}"] if restored else []
     lines += [] if is_shown else render.undo_preview(current, restored)
     data = {"action": "undo", "change": render.change_data(change._replace(former=render.offset_rows(restored)))}
-    return Report("".join(f"{line}\n" for line in lines), data, (*failures, *render.failures(by_group(errors))))
+    return Report(join_lines(lines), data, (*failures, *render.failures(by_group(errors))))
 
 
 @click.command(

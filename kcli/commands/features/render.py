@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 
 from kcli.client.model.features import Feature, Features
 from kcli.errors import BrokerError
+from kcli.text.joining import join_lines
 
 DEPRECATED = " `metadata` flag is deprecated and may be removed in a future release."
 LevelName = Callable[[Feature, int], str]
@@ -60,7 +61,7 @@ def outcome(what: str, levels: Mapping[str, int], errors: Mapping[str, BrokerErr
             lines.append(f"{'Can' if dry_run else 'Could'} not {what} {name}{to}. {rejected.message}")
         else:
             lines.append(f"{name} {'can be' if dry_run else 'was'} {DONE[what]}{to}.")
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)
 
 
 def failed(errors: Mapping[str, BrokerError | None]) -> tuple[str, ...]:

@@ -15,6 +15,7 @@ from kcli.commands.hosts.model import (
 )
 from kcli.errors import few_of
 from kcli.text import shell_commands
+from kcli.text.joining import join_lines
 from kcli.text.tables import ACTIVE, labelled_lines, table_text
 from kcli.text.units import format_duration, format_size
 
@@ -125,7 +126,7 @@ def removal(host: Host, successor: str | None, failure: str | None, lost: Sequen
     lines += [f"{host.name}  {stop}", f"{host.name}  unregister node {nodes}"]
     if lost:
         lines.append(f"the records of {few_of(lost)} are lost: these partitions become empty")
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)
 
 
 def removed(host: Host, directory: str, *, is_reachable: bool) -> str:
@@ -243,4 +244,4 @@ def results(by_host: Mapping[str, str]) -> str:
     """Format each host's name and result message as aligned lines."""
     width = max(map(len, by_host), default=0)
     lines = (line for name, result in by_host.items() for line in labelled_lines(f"{name:{width}}  ", result))
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)

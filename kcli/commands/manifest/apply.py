@@ -12,6 +12,7 @@ from kcli.manifests.model import Severity
 from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.reassignments.runs.options import with_pace_options
 from kcli.report import Report
+from kcli.text.joining import join_lines
 
 # The exit code of `diff` if the cluster differs from the files.
 DIFFERENT = 2
@@ -37,7 +38,7 @@ def check(paths: tuple[str, ...]) -> Report:
     ]
     lines = render.problems(manifest.problems) + [f"Valid: {contents(manifest.resources)}."] * is_valid
     data = {"action": "check", "valid": is_valid, "problems": problems}
-    return Report("".join(f"{line}\n" for line in lines), data, failed=not is_valid)
+    return Report(join_lines(lines), data, failed=not is_valid)
 
 
 @click.command(cls=options.Tool, examples="kcli manifest diff kafka.yaml\nkcli manifest diff kafka/ --output json")

@@ -9,6 +9,7 @@ from kcli.commands.manifest.plan.document import OneLine, Value
 from kcli.manifests.kinds import KINDS
 from kcli.manifests.model import Resource
 from kcli.report import printable
+from kcli.text.joining import join_lines
 from kcli.text.units import count_of
 
 WIDTH = 120
@@ -29,7 +30,7 @@ def yaml_text(document: Mapping[str, Value], comments: Sequence[str] = ()) -> st
     lines = [f"# {printable(comment)}" for comment in comments]
     for key, value in document.items():
         lines += _lines(key, value, "", may_be_one_line=key == "defaults")
-    return "".join(f"{line}\n" for line in lines) + ("" if document else "{}\n")
+    return join_lines(lines) + ("" if document else "{}\n")
 
 
 def _lines(key: str, value: Value, indent: str, *, may_be_one_line: bool = True) -> Iterator[str]:

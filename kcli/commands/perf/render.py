@@ -8,6 +8,7 @@ from kcli.commands.perf.ranking import CLOSE_SHARE, Combination, Ranking
 from kcli.perf.latency_kinds import main_latency
 from kcli.perf.render import decimal
 from kcli.perf.render_summary import duration
+from kcli.text.joining import join_lines
 from kcli.text.quantities import config_with_unit
 from kcli.text.tables import is_on_terminal, on_terminal, table_text, wrapped_text
 from kcli.text.wrapping import wrap_sentence
@@ -125,7 +126,7 @@ def plot(columns: Sequence[float], title: str, unit: str, elapsed_ms: float) -> 
     times = [f"{time_ms / 1000:.3g} s" if time_ms < 100_000 else duration(time_ms) for time_ms in times_ms]
     lines.append(f"{unit:>10} +{'+'.rjust(step, '-') * TIME_STEPS}")
     lines.append(f"{0:>12}{''.join(time.rjust(step) for time in times)}")
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)
 
 
 def bars(values: Mapping[str, float], title: str) -> str:
@@ -136,7 +137,7 @@ def bars(values: Mapping[str, float], title: str) -> str:
     for name, value in values.items():
         length = round(WIDTH * value / top) if value > 0 else 0
         lines.append(f"  {name:<{width}}  {'█' * length} {decimal(value, 2)}")
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)
 
 
 def _cell(value: float, top: float, level: int) -> str:

@@ -8,6 +8,7 @@ from kcli.errors import BrokerError, exception_class
 from kcli.groups.render.consumer_groups import MISSING, NARROW, WIDEST
 from kcli.groups.render.groups import DeletionError
 from kcli.groups.render.resets import Note
+from kcli.text.joining import join_lines
 from kcli.topics.render.offsets import java_exception
 from kcli_protocol.errors import ErrorCode
 
@@ -161,7 +162,7 @@ def deleted(
     elif topics:
         names = "', '".join(topics)
         lines.append(f"Deletion of associated internal topics of the streams groups ('{names}') was successful.")
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)
 
 
 def group_data(group: StreamsGroup, progress: Sequence[StreamsProgress] | None) -> dict[str, object]:

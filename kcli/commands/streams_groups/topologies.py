@@ -12,12 +12,13 @@ from kcli.client.model.streams import (
     TopologyDescription,
     TopologyNode,
 )
+from kcli.text.joining import join_lines
 
 
 def topology(group: StreamsGroup) -> str:
     """The topology of one group, or Kafka's message that the brokers do not have it."""
     if group.description:
-        return "".join(f"{line}\n" for line in ("Topologies:", *_lines(group.description), ""))
+        return join_lines(("Topologies:", *_lines(group.description), ""))
     messages = {
         NOT_STORED: f"No topology description is stored for streams group '{group.id}'.",
         ERROR: f"The broker failed to fetch the topology description for streams group '{group.id}'. "

@@ -22,6 +22,7 @@ from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, Failure, few_of
 from kcli.report import Report
+from kcli.text.joining import join_lines
 from kcli.text.units import count_of
 from kcli.topics.changes import (
     JOURNAL,
@@ -208,4 +209,4 @@ def _not_deleted(name: str, reason: str, cause: str = "") -> Failure:
 
 
 def _dry_run_text(lines: Sequence[str]) -> str:
-    return "".join(f"{line}\n" for line in ("This would change:", *lines)) + change_history.NOTHING_CHANGED
+    return join_lines(("This would change:", *lines)) + change_history.NOTHING_CHANGED

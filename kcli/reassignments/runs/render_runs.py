@@ -11,6 +11,7 @@ from kcli.reassignments.render import amount_to_copy
 from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.runs.decisions.reasons import Explanation, Reason
 from kcli.reassignments.runs.decisions.waits import Wait
+from kcli.text.joining import join_ids, join_lines
 from kcli.text.tables import is_on_terminal, table_lines
 from kcli.text.units import count_of, format_bar, format_duration, format_size
 from kcli.topics.plan.internal_topics import is_internal
@@ -61,7 +62,7 @@ def moves(title: str, replica_moves: Sequence[ReplicaMove], listing_advice: str 
     summary = f"{title}: {counts}, {to_copy}."
     cells = {
         move.topic_partition: (
-            _ids(move.before),
+            join_ids(move.before),
             _places(move.after, move.log_dirs),
             "-" if not move.copies else "?" if move.size is None else format_size(move.copies * move.size),
         )
@@ -262,11 +263,7 @@ def done(partitions: int, elected: int, *, throttles_cleared: bool) -> str:
         lines.append(f"The preferred replica leads {count_of(elected, 'more partition')}.")
     if throttles_cleared:
         lines.append("The throttles have been cleared.")
-    return "".join(f"{line}\n" for line in lines)
-
-
-def _ids(brokers: Iterable[int]) -> str:
-    return ",".join(map(str, brokers))
+    return join_lines(lines)
 
 
 def _places(brokers: Iterable[int], log_dirs: Mapping[int, str]) -> str:

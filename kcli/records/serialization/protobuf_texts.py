@@ -7,6 +7,7 @@ from google.protobuf.descriptor import Descriptor
 from google.protobuf.message import DecodeError
 
 from kcli.records.serialization import Undecodable, framing
+from kcli_protocol.primitives import uvarint
 
 _VARINT = 0
 _WITH_LENGTH = 2
@@ -25,7 +26,7 @@ def with_valid_texts(descriptor: Descriptor, payload: bytes) -> bytes:
             size, start = _read_varint(payload, content_start)
             end = start + size
             content = _content(descriptor, field_number, payload[start:end])
-            pieces += [payload[position:content_start], framing.unsigned_varint(len(content)), content]
+            pieces += [payload[position:content_start], uvarint(len(content)), content]
         elif wire_type == _VARINT or wire_type in _FIXED_SIZES:
             is_varint = wire_type == _VARINT
             end = _read_varint(payload, content_start)[1] if is_varint else content_start + _FIXED_SIZES[wire_type]

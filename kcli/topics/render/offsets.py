@@ -6,6 +6,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition, RecordDeletion
 from kcli.errors import BrokerError, exception_class
 from kcli.text.java import partition_order
+from kcli.text.joining import join_lines
 from kcli.text.tables import table_lines, table_text
 from kcli.text.units import count_of, count_with_s
 
@@ -50,7 +51,7 @@ def deleted(low_watermarks: LowWatermarks) -> str:
         result = low_watermarks[partition]
         text = f"error: {java_exception(result)}" if isinstance(result, BrokerError) else f"low_watermark: {result}"
         lines.append(f"partition: {partition[0]}-{partition[1]}\t{text}")
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)
 
 
 def deleted_table(low_watermarks: LowWatermarks) -> str:

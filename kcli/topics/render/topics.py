@@ -4,6 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model import ZERO_ID, CreatedTopic, Partition, Topic, TopicDescription, TopicListing, TopicPartition
 from kcli.errors import few_lines, few_of
+from kcli.text.joining import join_ids
 from kcli.text.units import count_of, format_duration, format_size
 
 # A config value with more digits is Java's largest long, which means that there is no limit.
@@ -41,11 +42,11 @@ def partition(description: TopicDescription, partition: Partition) -> str:
         f"\tTopic: {description.topic.name}",
         f"Partition: {partition.id}",
         f"Leader: {'none' if partition.leader is None else partition.leader}",
-        f"Replicas: {_ids(partition.replicas)}",
-        f"Isr: {_ids(partition.isr)}",
+        f"Replicas: {join_ids(partition.replicas)}",
+        f"Isr: {join_ids(partition.isr)}",
     ]
     if move:
-        fields += [f"Adding Replicas: {_ids(move.adding)}", f"Removing Replicas: {_ids(move.removing)}"]
+        fields += [f"Adding Replicas: {join_ids(move.adding)}", f"Removing Replicas: {join_ids(move.removing)}"]
     fields += [f"Elr: {_ids_if_known(partition.elr)}", f"LastKnownElr: {_ids_if_known(partition.last_known_elr)}"]
     return "\t".join(fields) + "\n"
 
@@ -95,12 +96,8 @@ def _partition_data(description: TopicDescription, partition: Partition) -> dict
     return fields
 
 
-def _ids(brokers: Iterable[int]) -> str:
-    return ",".join(map(str, brokers))
-
-
 def _ids_if_known(brokers: tuple[int, ...] | None) -> str:
-    return "N/A" if brokers is None else _ids(brokers)
+    return "N/A" if brokers is None else join_ids(brokers)
 
 
 def created(topic: CreatedTopic, configs: Mapping[str, str], *, dry_run: bool) -> str:
@@ -168,7 +165,7 @@ def uncontrolled(reason: str, silent: Sequence[int]) -> list[str]:
     `silent` lists unresponsive brokers.
     """
     lines = [f"Reassignments are unknown, and the leaders may be out of date: {reason}"]
-    return [*lines, f"No response from broker{('s' if silent[1:] else '')} {_ids(silent)}."] if silent else lines
+    return [*lines, f"No response from broker{('s' if silent[1:] else '')} {join_ids(silent)}."] if silent else lines
 
 
 def spared_note(typed_name: str, names: Sequence[str]) -> str:

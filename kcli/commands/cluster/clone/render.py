@@ -7,6 +7,7 @@ from kcli.client.model.groups import CommittedOffset
 from kcli.commands.cluster.clone.plan import Conflict, Outcome
 from kcli.errors import few_lines, few_of
 from kcli.records.ranges.offset_range import OffsetRange
+from kcli.text.joining import join_lines
 from kcli.text.units import count_of, format_size
 
 MAX_SHOWN_PARTITIONS = 20
@@ -92,7 +93,7 @@ def text(outcome: Outcome) -> str:
     ]
     if outcome.schemas is not None:
         lines.append(f"The clone has {count_of(outcome.schemas, 'schema')}.")
-    return "".join(f"{line}\n" for line in lines)
+    return join_lines(lines)
 
 
 def _offsets(log: OffsetRange) -> str:

@@ -9,6 +9,7 @@ from kcli.commands.perf.max_rate.plan.bottleneck import BUSY_MACHINE, find_bottl
 from kcli.commands.perf.max_rate.plan.search import Search
 from kcli.perf import json_results
 from kcli.perf.limits import format_amount
+from kcli.text.joining import join_lines
 from kcli.text.tables import table_text
 from kcli.text.units import count_of, format_duration, format_size
 from kcli.text.wrapping import wrap_sentence
@@ -169,7 +170,7 @@ def search_text(result: Row, columns: int | None) -> str:
         sentences.append(f"{CAUSES[result['limited_by']]} {result['reason']}")
     lines = [line for sentence in (*sentences, *result["cautions"]) for line in wrap_sentence(sentence, columns)]
     curve = f"{_curve(result)}\n" if result["steps"] else ""
-    return curve + "".join(f"{line}\n" for line in lines)
+    return curve + join_lines(lines)
 
 
 def _conclusion(result: Row) -> str:

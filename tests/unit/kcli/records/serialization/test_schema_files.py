@@ -7,9 +7,10 @@ import pytest
 
 from kcli.errors import ConfigurationError
 from kcli.records.consoles.format_options import FormatOptions, chosen_format
-from kcli.records.serialization import VALUE, InvalidValue, framing
+from kcli.records.serialization import VALUE, InvalidValue
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli.records.serialization.encoder import format_encoder
+from kcli_protocol.primitives import uvarint
 
 
 @pytest.fixture(autouse=True)
@@ -171,7 +172,7 @@ FLOW = 'syntax = "proto3"; message Flow { uint32 kind = 1; bytes address = 2; ui
 
 
 def delimited(message):
-    return framing.unsigned_varint(len(message)) + message
+    return uvarint(len(message)) + message
 
 
 def test_protobuf_behind_its_length_is_decoded_rightly_or_not_at_all():
