@@ -3,8 +3,9 @@
 from collections.abc import Mapping, Sequence
 
 from kcli.brokers.plan.broker_status import BrokerStatus
+from kcli.brokers.plan.cordons import BrokerCordon
 from kcli.client.model import Broker, Cluster
-from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
+from kcli.client.model.moves import ALL_LOG_DIRS
 from kcli.text.tables import ACTIVE, table_text
 from kcli.text.units import format_size
 
@@ -12,6 +13,8 @@ HEADINGS = ("BROKER", "ADDRESS", "RACK", "STATE")
 STATUS_HEADINGS = ("REPLICAS", "LEADERS", "SIZE", "DISK")
 UNKNOWN = "-"
 DISK_FAILED = "disk failed"
+STALE_CORDON = "stale cordon"
+Cordons = Mapping[int, BrokerCordon]
 Statuses = Mapping[int, BrokerStatus]
 
 
@@ -26,7 +29,7 @@ def table(cluster: Cluster, controller: int | None, cordons: Cordons, statuses: 
             f"{broker.id}{ACTIVE if broker.id == controller else ''}",
             f"[{broker.host}]:{broker.port}" if ":" in broker.host else f"{broker.host}:{broker.port}",
             broker.rack or "-",
-            _state(broker, statuses.get(broker.id, BrokerStatus()), cordons.get(broker.id, ())),
+            _state(broker, statuses.get(broker.id, BrokerStatus()), cordons.get(broker.id, BrokerCordon())),
         )
         for broker in cluster.brokers
     ]
@@ -58,7 +61,7 @@ def _status_cells(status: BrokerStatus) -> tuple[str, ...]:
     )
 
 
-def _state(broker: Broker, status: BrokerStatus, cordoned: Sequence[str]) -> str:
+def _state(broker: Broker, status: BrokerStatus, cordon: BrokerCordon) -> str:
     if broker.fenced:
         return "down"
     states = ["up"]
@@ -66,7 +69,9 @@ def _state(broker: Broker, status: BrokerStatus, cordoned: Sequence[str]) -> str
         states.append("catching up")
     if status.failed_dirs:
         states.append(f"{DISK_FAILED}: {', '.join(status.failed_dirs)}")
-    return ", ".join(states) + _cordon_note(cordoned)
+    if cordon.stale:
+        states.append(f"{STALE_CORDON}: {', '.join(cordon.stale)}")
+    return ", ".join(states) + _cordon_note(cordon.current)
 
 
 def _cordon_note(paths: Sequence[str]) -> str:
@@ -81,11 +86,16 @@ def data(cluster: Cluster, controller: int | None, cordons: Cordons, statuses: S
         "activeController": controller,
         "brokers": [
             {"id": broker.id, "host": broker.host, "port": broker.port, "rack": broker.rack, "fenced": broker.fenced}
-            | ({"cordonedLogDirs": [*cordons[broker.id]]} if cordons.get(broker.id) else {})
+            | _cordon_data(cordons.get(broker.id, BrokerCordon()))
             | _status_data(statuses.get(broker.id, BrokerStatus()))
             for broker in cluster.brokers
         ],
     }
+
+
+def _cordon_data(cordon: BrokerCordon) -> dict[str, object]:
+    fields = {"cordonedLogDirs": cordon.current, "staleCordonedLogDirs": cordon.stale}
+    return {name: [*paths] for name, paths in fields.items() if paths}
 
 
 def _status_data(status: BrokerStatus) -> dict[str, object]:

@@ -3,9 +3,10 @@
 from collections import Counter
 from collections.abc import Iterator
 
+from kcli.brokers.plan.cordons import broker_cordon
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import CORDONED_LOG_DIRS
-from kcli.doctor.model import NOTE, WARNING, Fact, Finding, Snapshot
+from kcli.doctor.model import CRITICAL, NOTE, WARNING, Fact, Finding, Snapshot
 from kcli.doctor.plan.layout import replica_layout
 from kcli.doctor.plan.naming import partition_names
 from kcli.reassignments.planner.balancing.skew import in_uneven_racks
@@ -59,6 +60,7 @@ def leaders(snapshot: Snapshot) -> Iterator[Finding]:
 
 def cordons(snapshot: Snapshot) -> Iterator[Finding]:
     """Report cordoned log directories, since cordons are meant to be temporary and are easily forgotten."""
+    yield from _stale_cordons(snapshot)
     closed_brokers = cordoned_brokers(snapshot.directories)
     for broker, directories in sorted(snapshot.directories.items()):
         if cordoned := [directory for directory in directories if directory.is_cordoned]:
@@ -68,7 +70,9 @@ def cordons(snapshot: Snapshot) -> Iterator[Finding]:
                 "count": sum(len(directory.replicas) for directory in cordoned),
             }
             message = "Cordoned on broker {broker}: {directories}, with {count replica}."
+            advice = "Remove the cordon after maintenance, and before you take a directory out of log.dirs:"
             if broker in closed_brokers:
+                advice = "To remove the cordon after maintenance:"
                 message = "Broker {broker} is cordoned and receives no new replicas; it has {count}."
             entity = ("--entity-type", "brokers", "--entity-name", str(broker))
             command = ("configs", "--alter", *entity, "--delete-config", CORDONED_LOG_DIRS)
@@ -77,8 +81,25 @@ def cordons(snapshot: Snapshot) -> Iterator[Finding]:
                 severity=NOTE,
                 message=message,
                 facts=facts,
-                advice="To remove the cordon after maintenance:",
+                advice=advice,
                 commands=(command,),
+            )
+
+
+def _stale_cordons(snapshot: Snapshot) -> Iterator[Finding]:
+    """--fix leaves these alone: the configs that then take effect again may include a shorter retention."""
+    for broker, configs in sorted(snapshot.broker_configs.items()):
+        if paths := broker_cordon(configs.values()).stale:
+            yield Finding(
+                check="cordons",
+                severity=CRITICAL,
+                message=(
+                    "Broker {broker} ignores its own dynamic configs and rejects new ones, because its cordon names "
+                    "what is not in log.dirs: {directories}."
+                ),
+                facts={"broker": broker, "directories": [*paths]},
+                advice="To remove the cordon:",
+                commands=(("reassign", "drain", *(f"{broker}:{path}" for path in paths), "--end", "--execute"),),
             )
 
 
