@@ -3,8 +3,9 @@
 from collections.abc import Collection, Mapping, Sequence
 
 from kcli import server_files
+from kcli.changes.config_journal import JOURNAL
 from kcli.changes.execution import Change, raise_first_error
-from kcli.changes.journal import ChangeEntry, Document, Journal, read_entry
+from kcli.changes.journal import ChangeEntry, Document
 from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
@@ -22,7 +23,6 @@ ALTER = "alter"
 LOGGERS = "broker-loggers"
 # In a change of several topics, a key is TOPIC/NAME. No topic's name can contain this character.
 SEPARATOR = "/"
-JOURNAL = Journal("configs", "journal-configs", read_entry, missing="The journal has no config change")
 
 
 def entities_of(entry: ChangeEntry) -> ConfigEntities:

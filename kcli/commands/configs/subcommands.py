@@ -6,6 +6,7 @@ import click
 
 from kcli import server_files
 from kcli.changes import change_history
+from kcli.changes.config_journal import JOURNAL, REFILL_THROTTLE, is_refill_entry
 from kcli.changes.execution import NoPrompt, execute_change, raise_first_error
 from kcli.changes.journal import ChangeEntry, entry_data
 from kcli.client.admin import Admin
@@ -17,7 +18,6 @@ from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
 from kcli.commands.configs.resources import (
     ALTER,
-    JOURNAL,
     Configs,
     Values,
     entities_of,
@@ -34,7 +34,7 @@ SECRET = "secrets, which cannot be undone"
 
 def _without_secrets(change: ChangeEntry) -> ChangeEntry:
     """Hide broker config values that may be secret, since earlier releases wrote plugin configs to the journal."""
-    if entities_of(change).types != ("brokers",):
+    if entities_of(change).types != ("brokers",) or is_refill_entry(change):
         return change
 
     def hidden(values: Values) -> Values:
@@ -47,6 +47,10 @@ def _without_secrets(change: ChangeEntry) -> ChangeEntry:
 
 
 def _line(change: ChangeEntry) -> str:
+    if is_refill_entry(change):
+        from kcli.reassignments.runs.refill_changes import entry_summary
+
+        return f"{change.id}  {entry_summary(change)}"
     shown = _without_secrets(change)
     values = render.history(shown.former, shown.new or {})
     if has_several_topics(change):
@@ -57,7 +61,8 @@ def _line(change: ChangeEntry) -> str:
 
 
 def _data(change: ChangeEntry) -> dict[str, object]:
-    shown = _without_secrets(change)
+    details = {name: value for name, value in change.details.items() if name != REFILL_THROTTLE}
+    shown = _without_secrets(change)._replace(details=details)
     return {**entry_data(shown), "new": shown.new or {}, "defaults": shown.details.get("defaults", {})}
 
 
@@ -74,6 +79,10 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     change = change_history.change_to_undo(JOURNAL, entry, admin.cluster_id(), _line)
     if change is None:
         return Report(change_history.NOTHING_CHANGED, {"changed": False, "entity": [], "settings": []})
+    if is_refill_entry(change):
+        from kcli.commands.configs.refill_undo import undo_refill_change
+
+        return undo_refill_change(admin, change, dry_run=dry_run, yes=yes)
     if not change.former:
         entity = _entity_names(*entities_of(change))
         message = f"The previous password of {entity} is unknown, because brokers do not report passwords"
