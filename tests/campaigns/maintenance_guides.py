@@ -102,7 +102,9 @@ class GuidePlayer:
                 self._run(shlex.split("reassign set-rf 2 --topic bookings --yes --context ci"))
                 self._play_line(shlex.split("kcli reassign generate bookings --brokers 1,2 --plan-file proposal.json"))
             case ["kcli", "reassign", "unthrottle", "--broker", _] if not self._keeps_home:
-                self._play_job(shlex.split("reassign unthrottle --context ci"))  # only the journal knows what to restore
+                self._play_job(
+                    shlex.split("reassign unthrottle --context ci")
+                )  # only the journal knows what to restore
             case _:
                 self._play_job([*words[1:], "--context", "ci"])
 

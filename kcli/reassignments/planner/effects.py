@@ -98,11 +98,17 @@ def placement_warnings(
     yield from _worse_racks(layout, moves)
 
 
-def factor_warnings(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> Iterator[str]:
-    """Warnings about partitions whose number of replicas would change, beginning with those that lose some."""
+def factor_warnings(
+    layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas], planner: str | None = None
+) -> Iterator[str]:
+    """Warnings about partitions whose number of replicas would change, beginning with those that lose some.
+
+    planner  the command that has made the plan. A higher factor is what `set-rf` is for, and needs no warning
+    """
     changes = defaultdict[tuple[int, int], list[TopicPartition]](list)
     for partition, replicas in moves.items():
-        if len(replicas) != len(layout.partitions[partition]):
+        added = len(replicas) - len(layout.partitions[partition])
+        if added < 0 or (added and planner != "set-rf"):
             changes[len(layout.partitions[partition]), len(replicas)].append(partition)
     for before, after in sorted(changes, key=lambda counts: (counts[1] - counts[0], counts)):
         verb = "lowers" if after < before else "raises"

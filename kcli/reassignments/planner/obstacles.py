@@ -10,7 +10,7 @@ from kcli.reassignments.model import Moves, Policy, ReplicaLayout
 from kcli.reassignments.planner.balancing import copyable_partitions, reorderable_partitions
 from kcli.reassignments.planner.balancing.assignment import NEGLIGIBLE_BYTES
 from kcli.reassignments.planner.balancing.expansion import NEW_BROKER
-from kcli.reassignments.planner.balancing.skew import Overload, UnevenLeaders
+from kcli.reassignments.planner.balancing.skew import Overload
 from kcli.reassignments.planner.comparison import Balance, Comparison
 from kcli.reassignments.rules.broker_health import brokers_text, problem_sentences
 from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
@@ -18,8 +18,6 @@ from kcli.text.units import format_size
 
 MAX_NAMED = 3
 LEADER_TRAFFIC = "leader traffic"
-# A partition with this part of a broker's share of traffic leaves its leader too little room for other topics.
-_HOT_PARTITION = 0.5
 # A smaller part of the copies, or of a share, is not worth a sentence.
 _NOTABLE = 0.1
 # Brokers, Streams, Connect and MirrorMaker keep state in topics with such names, and find it by the partition count.
@@ -153,7 +151,8 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
             causes.setdefault(overload.partition, overload)
     yield from (_overload_text(overload, advice) for overload in causes.values())
     if balance.skew.uneven_leaders and not causes:
-        yield _uneven_leaders_text(balance.skew.uneven_leaders, advice)
+        topics = few_of(balance.skew.uneven_leaders, most=MAX_NAMED)
+        yield f"The leaders of {topics} remain unbalanced. {advice or 'Even disks and even traffic come first.'}"
 
 
 def _is_doubtful(overload: Overload, layout: ReplicaLayout) -> bool:
@@ -191,17 +190,6 @@ def expansion_costs(comparison: Comparison) -> Iterator[str]:
             f"Broker {emptiest} gets {lowest:.0%} of its fair share of data, which is enough to relieve the others. "
             f"To fill the new brokers as far as possible, add {option}."
         )
-
-
-def _uneven_leaders_text(uneven: UnevenLeaders, advice: str | None) -> str:
-    fact = f"The leaders of {few_of(uneven.topics, most=MAX_NAMED)} remain unbalanced."
-    if advice or uneven.partition is None or uneven.rate <= _HOT_PARTITION * uneven.share:
-        return f"{fact} {advice or 'Even disks and even traffic come first.'}"
-    topic, partition = uneven.partition
-    return (
-        f"{fact} The cause is {topic}-{partition}, which alone receives {format_size(uneven.rate)}/s; a broker's "
-        f"fair share of leader traffic is {format_size(uneven.share)}/s. {_remedy_for_heavy_partition(topic)}"
-    )
 
 
 def _remedy_for_heavy_partition(topic: str) -> str:

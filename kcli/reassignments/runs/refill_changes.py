@@ -105,7 +105,9 @@ def recorded_throttle(cluster_id: str | None) -> RefillThrottle:
     ids: tuple[str, ...] = ()
     with suppress(Failure):  # `history` reports a journal that cannot be read
         ids = JOURNAL.ids()[::-1]
-    entries = {entry.id: entry for entry in JOURNAL.entries_with(REFILL_THROTTLE, ids) if entry.cluster_id == cluster_id}
+    entries = {
+        entry.id: entry for entry in JOURNAL.entries_with(REFILL_THROTTLE, ids) if entry.cluster_id == cluster_id
+    }
     if entries:
         entries |= {entry.id: entry for entry in JOURNAL.entries_with("undoes", ids)}
     undone = UndoneEntries()

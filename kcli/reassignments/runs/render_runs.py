@@ -1,5 +1,6 @@
 """Output messages of `reassign apply` and `reassign rollback`: the moves of a plan, and its progress."""
 
+from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
@@ -19,6 +20,7 @@ from kcli.topics.plan.internal_topics import is_internal
 BAR_WIDTH = 30
 MIN_BAR_WIDTH = 10
 MAX_NAMED = 10  # partitions in a line
+MAX_NAMED_PER_TOPIC = 3
 MAX_ROWS = 20  # of a table or message with a line for each partition
 MAX_TERMINAL_ROWS = 10  # a preview has to fit 24 lines
 LISTING_ADVICE = "To list all, add '--dry-run | cat'."
@@ -36,6 +38,18 @@ REASON_TEXTS = {
 def names(partitions: Sequence[TopicPartition]) -> str:
     """Format `partitions` as a short list for a message, counting those beyond the first MAX_NAMED."""
     return few_of([str(partition) for partition in partitions], most=MAX_NAMED)
+
+
+def counted(partitions: Sequence[TopicPartition]) -> str:
+    """Like `names`, for progress messages: a topic with more than a few of these partitions gets only their number."""
+    counts = Counter(topic for topic, _ in partitions)
+    items = [
+        str(partition)
+        if (count := counts[partition.topic]) <= MAX_NAMED_PER_TOPIC
+        else f"{count} partitions of {partition.topic}"
+        for partition in partitions
+    ]
+    return few_of([*dict.fromkeys(items)], most=MAX_NAMED)
 
 
 def skipped(partitions: Sequence[TopicPartition]) -> tuple[str, ...]:
@@ -82,7 +96,7 @@ def partition_table(
 
 
 def submitted(partitions: Sequence[TopicPartition], remaining: int) -> str:
-    return f"Moving {names(partitions)}{f'; {remaining} to go after that' if remaining else ''}."
+    return f"Moving {counted(partitions)}{f'; {remaining} to go after that' if remaining else ''}."
 
 
 def resumed(done: int, moving: Sequence[TopicPartition]) -> list[str]:
@@ -91,7 +105,7 @@ def resumed(done: int, moving: Sequence[TopicPartition]) -> list[str]:
     if done:
         lines.append(f"{count_of(done, 'partition')} of the plan {'is' if done == 1 else 'are'} in place already.")
     if moving:
-        lines.append(f"Waiting for {names(moving)}, which {'is' if len(moving) == 1 else 'are'} moving already.")
+        lines.append(f"Waiting for {counted(moving)}, which {'is' if len(moving) == 1 else 'are'} moving already.")
     return lines
 
 
@@ -196,7 +210,7 @@ def below_min_isr(partitions: Sequence[TopicPartition]) -> str:
 
 def waiting(wait: Wait, partitions: Sequence[TopicPartition]) -> str:
     timeout = format_duration(wait.limit_ms // 1000)
-    return f"Waiting for {wait.subject}: {names(sorted(partitions))}. The timeout is {timeout}."
+    return f"Waiting for {wait.subject}: {counted(sorted(partitions))}. The timeout is {timeout}."
 
 
 def retrying(message: str, limit_ms: int) -> str:

@@ -803,6 +803,14 @@ MOVING = (
         tests=(THROTTLE_TESTS,),
     ),
     GuardBug(
+        name="an-emptied-directory-keeps-its-cordon",
+        file="kcli/reassignments/cordons.py",
+        old="if not _may_have_dynamic_configs(admin, change.broker):",
+        new="if True:",
+        harm="a broker ignores its dynamic configs once the directory is removed",
+        tests=("tests/unit/kcli/reassignments/test_cordons.py",),
+    ),
+    GuardBug(
         name="a-move-begins-without-its-throttle",
         file="kcli/reassignments/runs/run.py",
         old="            raise throttles.rejected_throttle(self._admin, next(iter(rejected.values())))",

@@ -2,6 +2,9 @@
 
 from pathlib import Path
 
+import pytest
+
+from kcli.client.model import ConfigEntry
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script, World
@@ -38,3 +41,15 @@ def test_a_cluster_before_kafka_4_3_is_drained_without_a_cordon(tmp_path: Path) 
     features["metadata.version"] = features["metadata.version"]._replace(level=29)
     assert "cordon" not in script(f"{CLUSTER}\n{DRAIN}").lower()
     assert script.world.topics["orders"].partitions[0].replicas == (1,)
+
+
+@pytest.mark.parametrize(("config", "is_kept"), [("log.retention.ms", False), ("min.insync.replicas", True)])
+def test_a_cluster_wide_config_ends_the_cordon_of_an_emptied_directory(config, is_kept, tmp_path: Path) -> None:
+    class WithDefault(World):
+        def _of_broker(self, name):
+            return (*super()._of_broker(name), ConfigEntry(config, "1", "DYNAMIC_DEFAULT_BROKER_CONFIG"))
+
+    script = Script(tmp_path)
+    script.world = WithDefault()
+    assert "exit" not in script("broker 1\ndirs 1 /a /b\nkcli reassign drain 1:/b --yes --interval 1")
+    assert script.world.configs["1"] == ({"cordoned.log.dirs": "/b"} if is_kept else {})

@@ -312,9 +312,14 @@ def test_history_shows_the_action_and_outcome_of_each_entry(world: World, tmp_pa
     run(["reassign", "--execute", "--reassignment-json-file", "plan.json"], world, tmp_path)
     lines = run(["reassign", "history"], world, tmp_path)[0].splitlines()
     first = lines[0].split()[0]
-    assert [line.split("  ")[-1] for line in lines] == ["drain, done", f"rollback of {first}, done", "execute, started"]
+    summaries = [line.split("  ")[1] for line in lines]
+    assert [summary.partition(":")[0] for summary in summaries] == [
+        "drain, done",
+        f"rollback of {first}, done",
+        "execute, started",
+    ]
     run(["reassign", "--cancel", "--reassignment-json-file", "plan.json"], world, tmp_path)
-    assert run(["reassign", "history"], world, tmp_path)[0].endswith("  execute, cancelled\n")
+    assert "  execute, cancelled: " in run(["reassign", "history"], world, tmp_path)[0].splitlines()[-1]
 
 
 def test_rejected_reassignment_is_not_recorded_in_the_journal(script: Script, tmp_path: Path) -> None:

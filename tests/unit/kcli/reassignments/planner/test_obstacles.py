@@ -6,7 +6,9 @@ from kcli.client.model import Broker, TopicPartition
 from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.planner.balancing import balance
 from kcli.reassignments.planner.comparison import compare
+from kcli.reassignments.planner.effects import estimate_effects
 from kcli.reassignments.planner.obstacles import expansion_costs, held_by_successor, missed_goals
+from kcli.reassignments.planner.render_effects import preview_data
 
 GB = 10**9
 
@@ -20,17 +22,25 @@ def test_broker_drain_reports_partitions_that_the_replacement_broker_already_hos
     assert [*held_by_successor(layout, [2], 0)] == []
 
 
-def test_hot_partition_is_reported_as_the_cause_of_unbalanced_leaders():
+def test_a_partition_within_its_share_is_not_blamed_for_unbalanced_leaders():
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
     rates = {TopicPartition("hot", 0): 900_000} | {
         TopicPartition("orders", partition): 300_000 for partition in range(6)
     }
     layout = ReplicaLayout(brokers, dict.fromkeys(rates, (0, 1, 2)), dict.fromkeys(rates, 0), rates=rates)
     assert [*missed_goals(compare(layout, layout.after(balance(layout))).after, None)] == [
-        "The leaders of orders remain unbalanced. The cause is hot-0, which alone receives 900.0 kB/s; a broker's "
-        "fair share of leader traffic is 900.0 kB/s. Add partitions to hot, or use keys that are distributed more "
-        "evenly."
+        "The leaders of orders remain unbalanced. Even disks and even traffic come first."
     ]
+
+
+def test_the_table_and_the_sentence_give_the_same_ratio_for_little_traffic():
+    brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
+    rates = {TopicPartition("t", index): rate for index, rate in enumerate((40_000, 25_000, 25_000))}
+    replicas = {partition: (partition.partition,) for partition in rates}
+    layout = ReplicaLayout(brokers, replicas, dict.fromkeys(rates, 0), rates=rates)
+    comparison = compare(layout, layout)
+    assert "remains at 1.33 times" in " ".join(missed_goals(comparison.after, None))
+    assert preview_data(estimate_effects(layout, {}), comparison, [])["skew"]["after"]["leaderTraffic"] == 1.333
 
 
 def advice_for(topic, sizes):
