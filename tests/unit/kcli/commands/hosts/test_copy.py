@@ -47,6 +47,13 @@ def test_a_file_loses_the_permissions_that_its_directories_deny(hosts, sent, tmp
     assert sent == {"conf/a/b/key": 0o600, "conf/team/run": 0o750, "conf/z": 0o644}
 
 
+def test_a_link_does_not_open_a_file_of_a_private_directory(hosts, sent, tmp_path):
+    create(tmp_path, {"tls/": 0o755, "tls/versions/": 0o700, "tls/versions/key1": 0o644})
+    (tmp_path / "tls/key").symlink_to("versions/key1")
+    hosts(f"copy {tmp_path}/tls /opt")
+    assert sent == {"tls/key": 0o600, "tls/versions/key1": 0o600}
+
+
 def test_a_directory_that_is_not_copied_denies_nothing(hosts, sent, tmp_path):
     create(tmp_path, {"home/": 0o700, "home/ca.pem": 0o644})
     hosts(f"copy {tmp_path}/home/ca.pem /opt")
