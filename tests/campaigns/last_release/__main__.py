@@ -1,4 +1,4 @@
-"""The last release is the oracle: python -m tests.campaigns.last_release [--old 0.6] [--new 0.7] [--sample].
+"""The last release is the oracle: python -m tests.campaigns.last_release [--old 1.1.1] [--new 1.2.0] [--sample].
 
 Both versions parse the lines of the old one's manual and help, in many spellings (`lines.py`). Then both run the
 examples of its help on equal clusters (`plays.py`), and `outcomes.py` compares what they have shown and changed.
@@ -24,7 +24,7 @@ from tests.support.running.new_machine import can_make_machines
 
 # `--sample` tries one in so many of the variants of the examples.
 SAMPLE = 10
-RUNNING_RELEASES = [*RELEASES][[*RELEASES].index("0.6") :]
+STABLE_RELEASES = [*RELEASES][[*RELEASES].index("1.0.0") :]
 # Of the differences that are alike, so many are printed without --all.
 SHOWN = 2
 
@@ -48,9 +48,6 @@ def parse_differences(old: Version, new: Version, arguments: argparse.Namespace)
 
 
 def run_differences(old: Version, new: Version, arguments: argparse.Namespace) -> list[Difference]:
-    if old.name not in RUNNING_RELEASES:
-        print_result(f"No line runs, because {old.name} lacks the contexts that the runs use.")
-        return []
     with parser_of(old) as parser:
         chosen = [play for play in plays.plays_of(parser) if re.search(arguments.only, str(play.line))]
     if arguments.sample:
@@ -61,8 +58,8 @@ def run_differences(old: Version, new: Version, arguments: argparse.Namespace) -
 
 
 def guide_differences(old: Version, new: Version, arguments: argparse.Namespace) -> list[Difference]:
-    if old.name not in RUNNING_RELEASES or not can_make_machines():
-        print_result("SKIPPED the guides: they need a release since 0.6, and namespaces of unshare.")
+    if not can_make_machines():
+        print_result("SKIPPED the guides: they need namespaces of unshare.")
         return []
     machines = [[guides.SAMPLE]] if arguments.sample else guides.machines_of(old)
     chosen = [pages for pages in machines if any(re.search(arguments.only, page) for page in pages)]
@@ -119,8 +116,8 @@ def judge(all_differences: Sequence[Difference], entries: Sequence[Intended], ar
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tests.campaigns.last_release", description=__doc__)
-    parser.add_argument("--old", choices=RELEASES, default=LAST_RELEASE)
-    parser.add_argument("--new", choices=[*RELEASES, CHECKOUT], default=CHECKOUT)
+    parser.add_argument("--old", choices=STABLE_RELEASES, default=LAST_RELEASE)
+    parser.add_argument("--new", choices=[*STABLE_RELEASES, CHECKOUT], default=CHECKOUT)
     parser.add_argument("--only", default="", metavar="REGEX", help="only the lines and pages that match")
     parser.add_argument("--sample", action="store_true", help="only the lines of make smoke")
     parser.add_argument("--all", action="store_true", help="print each difference, even if it is like another")

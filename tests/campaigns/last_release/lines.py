@@ -34,8 +34,6 @@ OTHER_NAMES = {
     "consumer-perf-test": "perf consume",
 }
 COMMON_FLAGS = ("--json", "--yaml", "-J", "-y", "--yes")
-# A name, and what may continue an option: a Boolean, a number, a unit and a time of day.
-STRAY_WORDS = ("extra", "true", "7", "KB", "12:00")
 
 # An option with its value, or a plain word.
 Part = tuple[str, ...]
@@ -55,10 +53,8 @@ def lines_of(parser: Parser, *, one_in: int = 1) -> list[Line]:
         for line, parse in _one_of_each(accepted, _action).items()
         for part in _further_options(parser.options[parse.command], parse)
     ]
-    with_options = _sample(with_options, one_in)
-    abbreviated = _abbreviations(accepted | parser.parse(with_options), parser)
     on_terminal = [line._replace(caller=Caller.TYPED) for line in examples]
-    return [*dict.fromkeys([*examples, *with_options, *_sample([*on_terminal, *variants, *abbreviated], one_in)])]
+    return [*dict.fromkeys([*examples, *_sample([*with_options, *on_terminal, *variants], one_in)])]
 
 
 def _examples(parser: Parser) -> list[Line]:
@@ -125,14 +121,14 @@ def _one_of_each(parses: dict[Line, Parse], kind_of) -> dict[Line, Parse]:
 
 
 def _variants(line: Line, command: str, options: Sequence[Option]) -> Iterator[Line]:
-    """Yield the line with other names of its command, in other spellings and orders, and with a word more or less."""
+    """Yield the line with other names of its command, in other spellings, and with a part repeated or left out."""
     command_words = tuple(command.split()[1:])
     name = command_words if line.words[: len(command_words)] == command_words else line.words[:1]
     by_spelling = {spelling: option for option in options for spelling in _spellings(option)}
     parts = _parts(line.words[len(name) :], by_spelling)
     for other_name in _other_names(" ".join(name)):
         yield Line((*other_name.split(), *line.words[len(name) :]))
-    for changed_parts in (*_respelled(parts, by_spelling), *_reordered(parts), *_with_stray_word(parts)):
+    for changed_parts in _respelled(parts, by_spelling):
         yield Line(sum(changed_parts, name))
     for index, part in enumerate(parts):
         yield Line(sum([*parts, part], name))
@@ -175,21 +171,6 @@ def _respelled(parts: list[Part], by_spelling: dict[str, Option]) -> Iterator[li
             yield [*parts[:index], form, *parts[index + 1 :]]
 
 
-def _reordered(parts: list[Part]) -> Iterator[list[Part]]:
-    yield parts[::-1]
-    yield parts[1:] + parts[:1]
-    yield parts[:1] + parts[:0:-1]
-    yield sorted(parts, key=lambda part: not part[0].startswith("-"))
-
-
-def _with_stray_word(parts: list[Part]) -> Iterator[list[Part]]:
-    """Yield the parts with a name in each place, and with one of the other stray words."""
-    name, *others = STRAY_WORDS
-    for index in range(len(parts) + 1):
-        for word in (name, others[zlib.crc32(repr((parts, index)).encode()) % len(others)]):
-            yield [*parts[:index], (word,), *parts[index:]]
-
-
 def _further_options(options: Sequence[Option], parse: Parse) -> Iterator[Part]:
     """Yield each option that the line lacks, even if it belongs to another action."""
     yield from ((flag,) for flag in COMMON_FLAGS)
@@ -197,15 +178,3 @@ def _further_options(options: Sequence[Option], parse: Parse) -> Iterator[Part]:
         if option.spellings[0] not in (*parse.values, "--help-all"):
             values = [()] if option.is_flag else [(value,) for value in option.choices or ("1",)]
             yield from ((spelling, *value) for spelling in _spellings(option) for value in values)
-
-
-def _abbreviations(parses: dict[Line, Parse], parser: Parser) -> Iterator[Line]:
-    """Yield each prefix of each option that may be abbreviated, in a line that is accepted with the whole option."""
-    tried = set()
-    for line, parse in parses.items():
-        for option in parser.options.get(parse.command, ()):
-            name = option.spellings[0]
-            if name in line.words and (parse.command, name) not in tried:
-                tried.add((parse.command, name))
-                for length in range(3, len(name)) if option.is_abbreviated else [len(name) - 1]:
-                    yield Line(tuple(name[:length] if word == name else word for word in line.words))

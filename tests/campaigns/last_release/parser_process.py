@@ -1,6 +1,6 @@
 """Parses command lines with the kcli that is on PYTHONPATH, and runs none of them. `versions.Parser` starts it.
 
-Each line of its input is a JSON request, and each line of its output the response. It must work with every release, so
+Each line of its input is a JSON request, and each line of its output the response. It must work with releases too, so
 it watches click, to which all of them pass their lines, and it imports nothing from the tests.
 """
 
@@ -39,13 +39,11 @@ class Observer:
 
     def __init__(self) -> None:
         self._handle_parse_result = click.Parameter.handle_parse_result
-        self._words: list[str] = []
         self._context: click.Context | None = None
         self._values: dict[str, list[str | None]] = {}
         self.options_by_command: dict[str, list[dict[str, Any]]] = {}
 
     def parse(self, words: list[str], *, is_terminal: bool) -> dict[str, Any]:
-        self._words = words
         self._context = None
         self._values = {}
         output = Output(is_terminal=is_terminal)
@@ -76,8 +74,6 @@ class Observer:
             given = invocation.current().given
             for name in given.names():
                 self._values.setdefault(f"--{name}", [value or None for value in given.values(name)])
-        elif {"--yes", "-y"} & {*self._words}:  # before 0.7, which has the same rule: every command accepts --yes
-            self._values.setdefault("--yes", [None])
 
 
 def _options(command: click.Command) -> list[dict[str, Any]]:
@@ -87,7 +83,6 @@ def _options(command: click.Command) -> list[dict[str, Any]]:
             "spellings": [*sorted(option.opts, key=len, reverse=True), *option.secondary_opts],
             "is_flag": bool(option.is_flag or option.count),
             "choices": [*map(str, getattr(option.type, "choices", ()))],
-            "is_abbreviated": getattr(command, "abbreviations", False),
         }
         for option in command.params
         if isinstance(option, click.Option)

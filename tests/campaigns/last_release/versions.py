@@ -30,7 +30,7 @@ class Version(NamedTuple):
 
     @classmethod
     def named(cls, name: str) -> "Version":
-        """Return the checkout, or a release such as 0.7. Raises Skipped if the clone lacks its commit."""
+        """Return the checkout, or a release such as 1.2.0. Raises Skipped if the clone lacks its commit."""
         if name == CHECKOUT:
             return cls(name, ROOT)
         source = SOURCES / RELEASES[name]
@@ -117,7 +117,6 @@ class Option(NamedTuple):
     spellings: list[str]
     is_flag: bool
     choices: Sequence[str] = ()
-    is_abbreviated: bool = False
 
 
 class Parser:
