@@ -350,6 +350,15 @@ def test_an_earlier_copy_is_recognized_before_the_records_of_others(broker, copy
     assert (code, err.startswith(f"{target} already has a record that would be copied")) == (1, True)
 
 
+def test_an_earlier_copy_is_recognized_in_another_partition(broker, kcli) -> None:
+    source, target = (create_topic(broker.bootstrap, partitions=2) for _ in range(2))
+    timestamp = hours_ago(1)
+    for partition, topic in enumerate((source, target)):
+        produce(broker.bootstrap, topic, [b"copied"], partition=partition, timestamp=timestamp)
+    _, err, code = kcli(f"copy {source} --to-topic {target}")
+    assert (code, "To confirm, add --yes." in err, contents(broker, target)) == (1, True, [])
+
+
 def test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones(broker, copy, kcli) -> None:
     older, newer, target = (create_topic(broker.bootstrap, cleanup_policy="compact") for _ in range(3))
     for topic, age in ((older, 3), (target, 2), (newer, 1)):

@@ -232,6 +232,17 @@ def test_keys_with_a_new_id_stay_in_the_partitions_that_their_application_has_ch
 
 
 @pytest.mark.long
+def test_a_key_with_a_new_id_is_reported_although_the_samples_lack_it(source, copy) -> None:
+    """The rate limit ends the sample of the first records with their first batch."""
+    topic = create_topic(source.bootstrap, partitions=2)
+    produce(source.bootstrap, topic, [bytes(200_000)])
+    produce(source.bootstrap, topic, [b"before"] * LAST_OFFSETS)
+    produce(source.bootstrap, topic, [b"open"], key=account_keys(source, topic)[0])
+    produce(source.bootstrap, topic, [b"after"] * LAST_OFFSETS)
+    assert has_key_warning(copy(f"{topic} --schemas --limit-rate 200kB"))
+
+
+@pytest.mark.long
 def test_new_key_ids_in_a_topic_that_has_grown_need_a_confirmation(source, copy) -> None:
     topic = create_topic(source.bootstrap, partitions=2)
     application = KeyedApplication(source.bootstrap, topic)

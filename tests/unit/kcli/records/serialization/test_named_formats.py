@@ -434,3 +434,10 @@ def test_message_indexes_that_depend_on_the_serializer_need_a_type(tmp_path):
     assert problem.endswith("Add --value-type.")
     with_type = RecordDecoder(lambda: None, value_format=Format("protobuf", str(path), "Order.Line"))
     assert (with_type.value(framing.prefix(1, [0, 1])).value, with_type.has_doubts) == ({}, False)
+
+
+def test_indexes_after_a_map_are_doubtful_only_for_an_unknown_id():
+    nested = "message M { map<string, int32> m = 1; message A { int32 a = 1; } message B { int32 b = 1; } }"
+    decoder = by_subject(subject_with(nested, schema_type=PROTOBUF))
+    assert decoder.value(framing.prefix(1, (0, 1)) + b"\x08\1").value == {"b": 1}
+    assert decoder.value(framing.prefix(99, (0, 1)) + b"\x08\1") is None

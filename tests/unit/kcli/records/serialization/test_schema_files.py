@@ -191,6 +191,7 @@ def test_protobuf_behind_its_length_is_decoded_rightly_or_not_at_all():
     [
         ("string name = 1;", b"\n\x09abcdefghi", {"name": "abcdefghi"}),
         ("uint32 a = 1; string b = 2;", b"\x08\x12\x12\5abcde", {"a": 18, "b": "abcde"}),
+        ("string name = 1;", b"\x10\1\x1a\x0dunknown field", {"name": ""}),
     ],
 )
 def test_a_protobuf_tag_is_not_taken_for_a_length(fields, data, shown):
