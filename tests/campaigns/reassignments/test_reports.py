@@ -38,7 +38,7 @@ class Shell:
     def first_outcome(self):
         """Return the outcome of the oldest plan of `execute`, in the history's text and in its JSON."""
         line = self("history")[0].splitlines()[0]
-        return line.partition("execute, ")[2], self.data("history")["entries"][0]["outcome"]
+        return line.partition("execute, ")[2].partition(":")[0], self.data("history")["entries"][0]["outcome"]
 
 
 @pytest.fixture

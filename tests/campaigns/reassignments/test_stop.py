@@ -64,4 +64,4 @@ def test_cancel_stops_the_history_entry_of_its_plan_even_if_that_is_not_the_newe
         reassign("execute", f"{topic}.json", "--additional")
     reassign("cancel", "a.json")
     history = reassign("history")
-    assert dict(re.findall(r"([ab]-0).*(started|cancelled)", history)) == {"a-0": "cancelled", "b-0": "started"}
+    assert dict(re.findall(r"(started|cancelled): ([ab]-0)", history)) == {"cancelled": "a-0", "started": "b-0"}
