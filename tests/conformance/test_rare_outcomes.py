@@ -111,13 +111,15 @@ def test_a_running_monitor_delivers_an_alert_and_its_api_stops_a_reset_at_the_pr
         with running_monitor(tmp_path, *options, "--bootstrap-server", broker.bootstrap) as url:
             home, _, key = url.partition("#key=")
 
-            def post(endpoint: str) -> None:
-                urlopen(Request(f"{home}api/{endpoint}", method="POST", headers={"x-kcli-key": key})).close()
+            def post(endpoint: str, **fields: str) -> dict:
+                headers = {"x-kcli-key": key, "content-type": "application/json"}
+                with urlopen(Request(f"{home}api/{endpoint}", json.dumps(fields).encode(), headers)) as response:
+                    return json.load(response)
 
             until(lambda: received.exists() and received.read_text(), 60, "the alert")
-            post("run?order=reset&group=behind&to=end")
+            started = post("run", form="reset", group="behind", to="end")
             until(lambda: json.loads(response_text(url, "running"))["asks"], 60, "the prompt")
-            post("stop")
+            post("stop", id=started["id"])
             until(lambda: json.loads(response_text(url, "running"))["exitCode"] == 1, 60, "the command's end")
         assert admin.list_group_offsets(["behind"])["behind"][topic, 0].offset == 0
     alert = json.loads(received.read_text())

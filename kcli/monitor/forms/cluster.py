@@ -52,10 +52,10 @@ def _set_replicas(fields: Fields) -> FormCommand:
 
 
 def _reassignment(words: Words, fields: Fields) -> FormCommand:
-    return throttled(FormCommand(("reassign", *words, "--execute", "--watch")), fields)
+    return _throttled(FormCommand(("reassign", *words, "--execute", "--watch")), fields)
 
 
-def throttled(command: FormCommand, fields: Fields) -> FormCommand:
+def _throttled(command: FormCommand, fields: Fields) -> FormCommand:
     """Add --throttle to a reassignment command, if the form's `throttle` field is set."""
     rate = without_per_second(text(fields, "throttle"))
     if not rate:
