@@ -118,6 +118,13 @@ class StoredValues:
         matches = f"regexp_matches({self.document}, {literal(HUGE_NUMBER)})"
         return bool(self._query(f"SELECT bool_or({matches}) FROM {self._table}")[0])
 
+    def has_long_integers(self, path: Path) -> bool:
+        """Return whether a value at `path` is an integer that a DOUBLE may round. A quick scan rules that out first."""
+        if not self._query(rf"SELECT bool_or(regexp_matches({self.document}, '[^.\d]\d{{16}}')) FROM {self._table}")[0]:
+            return False
+        is_long = r"regexp_matches(item::VARCHAR, '^-?\d{16,}$')"
+        return bool(self._query(f"SELECT bool_or({is_long}) FROM ({self._items(path)})")[0])
+
     def has_nanoseconds(self, path: Path) -> bool:
         matches = r"regexp_matches(item->>'$', '\.\d{6}0*[1-9]')"
         return bool(self._query(f"SELECT bool_or({matches}) FROM ({self._items(path)})")[0])

@@ -291,6 +291,12 @@ def test_a_record_of_another_format_is_kept_if_the_statement_needs_no_field(topi
     assert topic.query("SELECT value.id FROM t") == [(1,), (2,), (None,)]
 
 
+def test_a_long_integer_beside_a_fraction_is_not_rounded(topic):
+    topic.write_json({"id": 2**53 + 1, "ratio": 0.1234567890123456}, {"id": 0.5, "ratio": 1})
+    assert topic.query("SELECT value.id FROM t") == [(2**53 + 1,), (decimal.Decimal("0.5"),)]
+    assert topic.types() == {"id": "DECIMAL(38,1)", "ratio": "DOUBLE"}
+
+
 def test_sql_max_compares_record_values_numerically_if_they_are_json_numbers(topic):
     topic.write_json(9, 10)
     assert (topic.query("SELECT max(value) FROM t"), topic.query("SELECT value FROM t")) == ([(10,)], [("9",), ("10",)])
