@@ -31,8 +31,8 @@ NOT_IN_THE_CODE = re.compile(
     r"|--backend.*|--prefer-binary|shouldClientThrottle|keySchema|\w+_"
 )
 
-# Three pages describe earlier versions. tests/unit/server/metrics/test_own_board.py compares the fourth with a node.
-WITH_OTHER_NAMES = ("CHANGELOG.md", "upgrading.md", "upgrading-from-0.x.md", "metrics.md")
+# The changelog describes earlier versions. tests/unit/server/metrics/test_own_board.py compares the other with a node.
+WITH_OTHER_NAMES = ("CHANGELOG.md", "metrics.md")
 
 # "`check_batch` in `records/batch_validation.py`", or with the module in brackets.
 NAME_IN_MODULE = re.compile(r"`(\w+)`\s+(?:in |of |\()\s*`([\w/]+\.py)`")

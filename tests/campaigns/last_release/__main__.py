@@ -101,7 +101,7 @@ def judge(all_differences: Sequence[Difference], entries: Sequence[Intended], ar
     for entry, count in zip(entries, counts, strict=True):
         print_result(f"  {count:5}  {entry.reason}")
     faults = [
-        f"docs/upgrading.md lacks the words '{entry.upgrade_note}'"
+        f"CHANGELOG.md lacks the words '{entry.upgrade_note}'"
         for entry in differences.missing_notes(entries, LAST_RELEASE, differences.UPGRADE_NOTES.read_text())
     ]
     if arguments.old == LAST_RELEASE and not (arguments.sample or arguments.only or arguments.part):

@@ -33,7 +33,7 @@ KINDS = (
     END_STATE,
 )
 INTENDED = Path(__file__).with_name("intended.toml")
-UPGRADE_NOTES = ROOT / "docs" / "upgrading.md"
+UPGRADE_NOTES = ROOT / "CHANGELOG.md"
 
 
 class Difference(NamedTuple):
@@ -64,7 +64,7 @@ def read_intended() -> list[Intended]:
 
 def missing_notes(entries: Sequence[Intended], release: str, notes: str) -> list[Intended]:
     """Return the entries whose words the upgrade notes lack, in their section for users of `release`."""
-    section = notes.partition(f"## From {release}\n")[2].partition("\n## ")[0]
+    section = notes.partition(f"### Upgrading from {release}\n")[2].partition("\n### ")[0].partition("\n## ")[0]
     return [entry for entry in entries if entry.upgrade_note and entry.upgrade_note not in " ".join(section.split())]
 
 

@@ -129,7 +129,7 @@ def test_an_entry_covers_only_what_fits_all_of_its_patterns():
 
 def test_a_note_must_be_in_the_section_of_the_last_release():
     entries = [Intended("", [], "", upgrade_note=words) for words in ("Add --yes to it", "Use a template")]
-    notes = "## From 0.7\n\n- Add --yes\n  to it.\n\n## From 0.6\n\n- Use a template.\n"
+    notes = "### Upgrading from 0.7\n\n- Add --yes\n  to it.\n\n### Upgrading from 0.6\n\n- Use a template.\n"
     assert differences.missing_notes(entries, "0.7", notes) == entries[1:]
 
 

@@ -94,7 +94,7 @@ PARTS = {
     "sim-mutants": ReleasePart("python -m tests.sim.mutants", 2, ("tests/sim/",)),
     **TEST_PARTS,
     # Its check for outdated entries of intended.toml needs the differences of the whole campaign.
-    "last-release": campaign("last_release", 20, ("docs/upgrading.md", "tests/conformance/", *STAGE)),
+    "last-release": campaign("last_release", 20, ("CHANGELOG.md", "tests/conformance/", *STAGE)),
     **split(
         "guard-mutants",
         2,

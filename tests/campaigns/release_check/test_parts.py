@@ -61,7 +61,8 @@ def test_a_part_is_selected_by_its_name_or_its_first_words():
         ("tests/unit/kcli/text/test_tables.py", {"lint", "tests", "macos"}),
         ("tests/campaigns/chaos/test_gaps.py", {"lint", "tests", "macos"}),
         ("tests/campaigns/last_release/intended.toml", {"lint", "docs", "tests", "macos", "last"}),
-        ("CHANGELOG.md", {"lint", "docs", "tests", "macos"}),
+        ("CHANGELOG.md", {"lint", "docs", "tests", "macos", "last"}),
+        ("SECURITY.md", {"lint", "docs", "tests", "macos"}),
     ],
 )
 def test_an_edit_repeats_the_suites_that_it_can_affect(path, suites):
