@@ -1,5 +1,7 @@
 """The target of each form changes between its preview and its confirmation."""
 
+import socket
+
 import pytest
 
 from kcli.client.connection import Connection, contexts
@@ -17,6 +19,7 @@ from tests.unit.kcli.monitor.form_examples import EXAMPLES, fields_of
 
 ANN = Editor("ann", "127.0.0.1")
 FORMS = {fields["form"]: fields | {"password": "sesame"} for fields in map(fields_of, EXAMPLES)}
+FORMS["set-password"]["user"] = "bob"
 TOPIC_FORMS = sorted({fields["form"] for fields in map(fields_of, EXAMPLES) if "topic" in fields} - {"create-topic"})
 
 
@@ -25,12 +28,21 @@ def script(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
     script = Script(tmp_path)
     script("broker 1\ntopic a 1:1:1\ntopic b 1:1:1")
+    script.world.passwords["bob"] = {"SCRAM-SHA-256": 4096}
     return script
 
 
 @pytest.fixture
-def commands(script, tmp_path):
-    cluster = MonitoredCluster("x", Connection((("localhost", 1),), {}), (), lambda _: script.world)
+def port():
+    """A port that refuses connections, so that a command that runs by mistake reaches nothing."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield reserved.getsockname()[1]
+
+
+@pytest.fixture
+def commands(script, port, tmp_path):
+    cluster = MonitoredCluster("x", Connection((("127.0.0.1", port),), {}), (), lambda _: script.world)
     poll_loop = PollLoop(script.world, str(tmp_path), 10, doctor_loop=DoctorLoop(cluster.take_snapshot))
     poll_loop.run_once()
     return Endpoints(poll_loop, cluster, AuditLog(str(tmp_path))).commands
@@ -53,9 +65,9 @@ def refusal(commands, change):
 
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("level", ["read-only", "protected"])
-def test_a_context_is_marked_after_the_preview(commands, form, level):
+def test_a_context_is_marked_after_the_preview(commands, port, form, level):
     change = preview(commands, FORMS[form])
-    contexts.save(contexts.Contexts(None, {"prod": {"bootstrap-server": "localhost:1", "protection": level}}))
+    contexts.save(contexts.Contexts(None, {"prod": {"bootstrap-server": f"127.0.0.1:{port}", "protection": level}}))
     assert f"The cluster of context 'prod' is {level}" in refusal(commands, change)
 
 
@@ -66,12 +78,24 @@ def test_a_topic_is_recreated_after_the_preview(commands, script, form, topic):
     assert refusal(commands, change) == f"Topic '{topic}' was deleted or recreated after the preview\n"
 
 
+def test_a_topic_is_created_after_the_preview_of_its_creation(commands, script):
+    change = preview(commands, FORMS["create-topic"] | {"topic": "c"})
+    script("topic c 1:1:1")
+    assert refusal(commands, change) == "Topic 'c' was created after the preview\n"
+
+
 def test_add_never_replaces_a_user(commands, script):
     change = preview(commands, FORMS["add-user"])
     script("kcli configs --alter --user ann --add-config SCRAM-SHA-512=[iterations=4096,password=own]")
     assert refusal(commands, change).startswith("The user ann already exists")
     with pytest.raises(UsageError, match="The user ann already exists"):
         preview(commands, FORMS["add-user"])
+
+
+def test_a_new_password_never_brings_back_a_deleted_user(commands, script):
+    change = preview(commands, FORMS["set-password"])
+    del script.world.passwords["bob"]
+    assert refusal(commands, change).startswith("The user bob does not exist")
 
 
 def test_a_group_starts_after_the_preview_of_its_reset(script):
