@@ -12,7 +12,11 @@ from socketserver import StreamRequestHandler, TCPServer
 
 import pytest
 
-from kcli.client.model.groups import GroupLag, PartitionLag
+from kcli.client.admin import connect
+from kcli.client.connection import target
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import CommittedOffset, GroupLag, PartitionLag
+from kcli.client.model.results import require
 from kcli.errors import ConfigurationError, Unreachable
 from kcli.monitor import alert_delivery, alerting
 from kcli.monitor.alert_delivery import AlertReceiver
@@ -26,6 +30,10 @@ from kcli.monitor.alert_rules import (
     is_quiet_time,
     update_alerts,
 )
+from tests.support.running.monitor_page import running_monitor
+from tests.support.servers.broker import Broker
+from tests.support.waiting import until
+from tests.support.workloads.clients import create_topic, produce
 from tests.unit.kcli.monitor.polls import state_after
 
 WELL = "broker 1 2\ntopic orders 1:12:12 2:21:21\nlog orders 0 0 100 1 1\ngroup g Classic consumer Empty\n"
@@ -302,7 +310,7 @@ def test_a_webhook_gets_alerts_and_redirects_are_not_followed(tmp_path: Path) ->
 
 
 class MailHandler(StreamRequestHandler):
-    """A mail server (RFC 5321) that accepts one mail."""
+    """A mail server (RFC 5321) that accepts every mail."""
 
     def handle(self) -> None:
         self.wfile.write(b"220 here\r\n")
@@ -310,19 +318,51 @@ class MailHandler(StreamRequestHandler):
             word = line[:4].upper()
             if word == b"DATA":
                 self.wfile.write(b"354 go on\r\n")
-                self.server.mail = b"".join(iter(self.rfile.readline, b".\r\n"))
+                self.server.taken.append(message_from_bytes(b"".join(iter(self.rfile.readline, b".\r\n"))))
             self.wfile.write(b"221 bye\r\n" if word == b"QUIT" else b"250 well\r\n")
 
 
-def test_an_alert_is_sent_by_mail(tmp_path: Path) -> None:
+@contextmanager
+def mail_server() -> Iterator[TCPServer]:
     with TCPServer(("127.0.0.1", 0), MailHandler) as server:
-        threading.Thread(target=server.handle_request, daemon=True).start()
-        mail = alerting.MailConfig(f"127.0.0.1:{server.server_address[1]}", "kcli@here.example", ["ops@here.example"])
+        server.taken, server.address = [], f"127.0.0.1:{server.server_address[1]}"
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            yield server
+        finally:
+            server.shutdown()
+
+
+def test_an_alert_is_sent_by_mail(tmp_path: Path) -> None:
+    with mail_server() as server:
+        mail = alerting.MailConfig(server.address, "kcli@here.example", ["ops@here.example"])
         text = LATE.replace(" g ", " g\x1b ")
         late = state_after(tmp_path, text, text)
         alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, mail=mail), "production")
         alerts.update(late, None)
         assert deliver(alerts) is None
-    message = message_from_bytes(server.mail)
+    (message,) = server.taken
     assert (message["to"], message["subject"]) == ("ops@here.example", "production: g  is 90 records behind")
     assert json.loads(message.get_payload(decode=True))["cluster"] == "production"
+
+
+@pytest.mark.long
+def test_a_running_monitor_reports_the_start_and_the_end_of_a_lag_by_webhook_and_by_mail(tmp_path: Path) -> None:
+    rules = tmp_path / "alerts.yaml"
+    with Broker(tmp_path / "broker") as broker, webhook() as hook, mail_server() as mail:
+        rules.write_text(
+            f"rules: [{{when: lag, above: 2}}]\nlasting: 0\nwebhook: {hook.url}/take\n"
+            f"mail: {{server: '{mail.address}', from: kcli@here.example, to: [ops@here.example]}}\n"
+        )
+        create_topic(broker.bootstrap, "orders")
+        produce(broker.bootstrap, "orders", [b"1", b"2", b"3"])
+        options = ("--bootstrap-server", broker.bootstrap, "--interval", "1", "--alerts", str(rules))
+        with connect(target.connection(broker.bootstrap, None)) as admin, running_monitor(tmp_path, *options):
+            for count, offset in ((1, 0), (2, 3)):
+                require(admin.alter_group_offsets({"g": {TopicPartition("orders", 0): CommittedOffset(offset)}})["g"])
+                until(lambda count=count: min(len(hook.taken), len(mail.taken)) >= count, 60, "the alerts")
+    assert [(alert["state"], alert["text"]) for alert in hook.taken] == [
+        ("begun", "g is 3 records behind"),
+        ("over", "Over: g is 3 records behind"),
+    ]
+    assert [json.loads(message.get_payload(decode=True)) for message in mail.taken] == hook.taken
