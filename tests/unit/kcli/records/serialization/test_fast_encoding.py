@@ -12,12 +12,13 @@ from kcli.records.serialization import InvalidValue, Notation, formats, json_key
 from kcli.records.serialization.json_codec import MANY_VALUES, JsonSchemaCodec
 from kcli.records.serialization.json_precheck import precheck
 from kcli.text import exact_json
+from tests.support.call_counts import counted_calls
 
 SCALARS = (
     *("null", "true", "false", "0", "1", "1.0", "-1", "-0.0", "3", "0.1", "0.07", "0.071", "19.99", "1e300", "1e-7"),
     *("2147483648", "9007199254740993", "9007199254740992.0", "18446744073709551615", "18446744073709551616"),
     *("0.10000000000000000001", "1.0000000000000000001", '""', '"a"', '"a\\n"', '"Zoë"', '"😀"', '"12"', '"-7"'),
-    *('"١٢"', '"1_0"', '"1.5"', '"NaN"', '"PAID"', '"YQ=="', '"2026-01-31"', '"2026-01-31T12:00:00Z"'),
+    *('"١٢"', '"1_0"', '" 1"', '"1.5"', '"NaN"', '"PAID"', '"YQ=="', '"2026-01-31"', '"2026-01-31T12:00:00Z"'),
 )
 NAMES = ("a", "b", "pattern")
 DRAFTS = (
@@ -112,6 +113,16 @@ def test_a_usual_json_schema_has_a_precheck(draft):
     assert [*map(accepts, [{"code": "É", "price": 19.99}, {"code": "é"}, {"price": 0.071}])] == [True, False, False]
 
 
+def test_after_many_values_the_slow_validator_sees_only_invalid_ones():
+    schema = {"$id": "order.json", "$ref": "#/$defs/id", "$defs": {"id": {"type": "integer"}}}
+    codec = JsonSchemaCodec(json.dumps(schema), {}.get)
+    for number in range(MANY_VALUES):
+        codec.encode(number)
+    with counted_calls() as calls:
+        assert [outcome(codec.encode, value) for value in (1, 2, "a")] == [b"1", b"2", "'a' is not of type 'integer'"]
+    assert calls["JsonSchemaCodec._validate"] == 1
+
+
 @pytest.mark.parametrize(
     "schema",
     [
@@ -120,6 +131,7 @@ def test_a_usual_json_schema_has_a_precheck(draft):
         '{"$ref": "#/$defs/a", "$defs": {"a": {"items": {"$ref": "#/$defs/a"}}}}',
         '{"items": {"$ref": "other.json"}}',
         '{"items": {"$ref": "#/$defs/missing"}}',
+        '{"items": [{"type": "string"}]}',
         '{"pattern": "("}',
         '{"$schema": "http://json-schema.org/draft-04/schema#", "type": "integer"}',
     ],
