@@ -635,6 +635,18 @@ def test_kafkas_form_and_the_plan_of_another_machine_clear_all_rates(story, ann,
     assert story.configs() == {}
 
 
+@pytest.mark.parametrize("line", ["verify PLAN", "cancel PLAN"])
+@pytest.mark.parametrize("is_started", [False, True])
+def test_a_plan_without_a_throttle_keeps_permanent_rates_on_any_machine(story, ann, bob, permanent, line, is_started):
+    story.topic("b", (0,))
+    if is_started:
+        bob("execute PLAN --throttle 50MB", b=[(1,)])
+        bob("verify PLAN --wait", b=[(1,)])
+    assert "Would clear" not in "".join(ann(f"{line} --dry-run", b=[(1,)]))
+    ann(line, b=[(1,)])
+    assert story.configs() == permanent
+
+
 # -- previews
 
 

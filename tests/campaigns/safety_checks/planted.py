@@ -947,6 +947,22 @@ MOVING = (
         tests=(f"{REPORT_TESTS}::test_verify_and_cancel_restore_only_what_the_plan_has_changed",),
     ),
     GuardBug(
+        name="verify-clears-the-rates-for-an-unthrottled-plan",
+        file="kcli/commands/reassign_partitions/plan_throttles.py",
+        old="if keeps_used and is_known and not (",
+        new="if False and not (",
+        harm="verify and cancel delete permanent rates for a plan that was never started",
+        tests=(f"{REPORT_TESTS}::test_a_plan_without_a_throttle_keeps_permanent_rates_on_any_machine",),
+    ),
+    GuardBug(
+        name="an-election-is-advised-beside-a-new-replica",
+        file="kcli/reassignments/fencing.py",
+        old="if running and running.isdisjoint(move.adding):",
+        new="if running:",
+        harm="the advised election cuts the original replicas to a half-copied log",
+        tests=(f"{FENCING_TESTS}::test_an_unclean_election_is_advised_only_if_it_cannot_choose_an_unfinished_copy",),
+    ),
+    GuardBug(
         name="a-listed-observer-counts-as-running",
         file="kcli/reassignments/hidden_moves.py",
         old=" - silent_voters(quorums)",

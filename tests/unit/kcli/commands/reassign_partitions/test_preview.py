@@ -196,7 +196,7 @@ def test_verify_needs_no_approval_unless_a_throttle_is_set(script: Script, level
     script(f"kcli context set prod -b host1:9092 {level}")
     verify = "kcli reassign verify plan.json --wait --context prod"
     assert script(verify).endswith("pay-0 is completed.")
-    script(f"set 3 {RATE}=100000")
+    script(f"set 3 {RATE}=100000\nset pay follower.replication.throttled.replicas=0:3")
     assert script(verify).endswith("add --preserve-throttles.\nexit 1")
     assert script(f"{verify} --preserve-throttles").endswith("pay-0 is completed.")
 
