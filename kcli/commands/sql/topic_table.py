@@ -12,14 +12,15 @@ import orjson
 import pyarrow
 
 from kcli.commands.sql import stored_columns
-from kcli.commands.sql.column_types import Contents, TypeChooser, Typing
+from kcli.commands.sql.column_types import Contents, TypeChooser, Typing, may_have_numbers
 from kcli.commands.sql.database import is_in_transaction
 from kcli.commands.sql.declared_types import TEXT, Decimal, Declared
-from kcli.commands.sql.field_usage import PARTS
+from kcli.commands.sql.field_usage import PARTS, refers_to
 from kcli.commands.sql.plan import COLUMNS, EXACT_COLUMNS, EXPLAIN, Columns
 from kcli.commands.sql.record_columns import to_arrow
 from kcli.commands.sql.statements import literal, quote
 from kcli.commands.sql.stored_values import StoredValues
+from kcli.errors import Failure
 from kcli.text.units import count_of
 
 
@@ -107,10 +108,16 @@ class TopicTable:
             sql_type = chooser.of_texts(declared if any(is_scalar) else [])
             return TypedColumn(any_text if sql_type == TEXT else _converted(values, sql_type), chooser.warnings)
         misfits = contents.texts + contents.binaries
+        values = self._stored_values(f"(CASE WHEN {is_document} THEN {text} END)")
         if misfits and not typing.usage.may_need_fields:
+            is_compared = any(refers_to(reference, (part,)) for reference in typing.usage.compared)
+            if is_compared and may_have_numbers(values.structure(())):
+                raise Failure(
+                    f"{part} of {self._topic} has mixed types, so SQL would compare its numbers as strings.",
+                    f"Name the fields to compare, as in {part}.FIELD, or use {part}::VARCHAR to compare strings.",
+                )
             warning = f"{part} of {self._topic} is not always a JSON object or array, so its type is JSON."
             return TypedColumn(f"CASE WHEN {is_document} THEN json({text}) ELSE to_json({any_text}) END", [warning])
-        values = self._stored_values(f"(CASE WHEN {is_document} THEN {text} END)")
         chooser = TypeChooser(self._topic, part, values, typing)
         expression = _converted(values, chooser.of_documents(declared, self._fields[part]))
         if misfits:

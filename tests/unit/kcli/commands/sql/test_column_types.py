@@ -469,6 +469,9 @@ def test_the_numbers_of_a_union_are_never_sorted_as_strings(sales, statement):
         "value.id IN ('A-17', 'B')",
         "value.id LIKE 'A-%'",
         "lower(value.id) = 'a-17'",
+        "starts_with(value.id, 'A')",
+        "substr(value.id, 1, 2) = 'A-'",
+        "split_part(value.id, '-', 1) = 'A'",
         "value.id->>'$' = 'A-17'",
         """value.id = '"A-17"'""",
         "json_type(value.id) = 'VARCHAR' AND value.id::VARCHAR <> ''",
@@ -477,6 +480,45 @@ def test_the_numbers_of_a_union_are_never_sorted_as_strings(sales, statement):
 def test_a_string_is_found_among_numbers(topic, condition):
     topic.write_json({"n": 1, "id": 17}, {"n": 2, "id": "A-17"}, {"n": 3, "id": 3})
     assert topic.query(f"SELECT value.n FROM t WHERE {condition}") == [(2,)]
+
+
+@pytest.mark.parametrize(
+    ("wrap", "field"),
+    [
+        (lambda n: {"sizes": [n]}, "value.sizes[1]"),
+        (lambda n: {"items": [{"price": n}]}, "value.items[1].price"),
+        (lambda n: {"unit-price": n}, 'value."unit-price"'),
+    ],
+)
+def test_the_advised_cast_gives_the_numbers_of_a_mixed_field(topic, wrap, field):
+    topic.write_json(*map(wrap, (9, 100, "n/a")))
+    cast = f"TRY_CAST({field} AS DOUBLE)"
+    with pytest.raises(Failure) as raised:
+        topic.query(f"SELECT max({field}) FROM t")
+    assert cast in raised.value.advice
+    assert topic.query(f"SELECT max({cast}) FROM t") == [(100,)]
+
+
+def test_the_numbers_in_whole_values_are_not_sorted_as_strings_beside_another_format(topic):
+    topic.write_json(*({"id": number} for number in range(30)), "oops")
+    with pytest.raises(Failure, match="SQL would compare its numbers as strings"):
+        topic.query("SELECT max(value) FROM t")
+    assert topic.query("SELECT max(value.id) FROM t") == [(29,)]
+    assert len(topic.query("SELECT value FROM t ORDER BY value::VARCHAR")) == 31
+
+
+def test_whole_values_without_numbers_are_sorted_beside_another_format(topic):
+    topic.write_json(*({"id": name} for name in "abc" * 10), "oops")
+    assert topic.query("SELECT max(value) FROM t") == [('{"id":"c"}',)]
+
+
+def test_a_sum_over_a_stored_json_column_names_the_cast(topic, duck):
+    topic.write_json(*({"amount": 1},) * 30, "oops")
+    topic.query("CREATE OR REPLACE TEMP TABLE kept AS SELECT * FROM t")
+    with pytest.raises(Failure) as raised, database.running_statement(duck):
+        duck.execute("SELECT sum(value.amount) FROM kept")
+    assert "TRY_CAST(value.amount AS DOUBLE)" in raised.value.advice
+    assert duck.execute("SELECT sum(TRY_CAST(value.amount AS DOUBLE)) FROM kept").fetchall() == [(30,)]
 
 
 def test_a_string_is_found_in_a_field_that_a_schema_declares_as_a_number(topic):
