@@ -248,3 +248,11 @@ def test_a_field_may_have_both_spellings_only_with_one_value():
     for other in ("new", None):
         with pytest.raises(InvalidValue, match="order_id and orderId are the same field, with different values"):
             codec.encode({"order_id": "old", "orderId": other})
+
+
+def test_an_integer_and_its_string_are_one_value_under_two_spellings():
+    text = 'syntax = "proto3"; message M { int64 order_id = 1; }'
+    codec = ProtobufSchema(compile_schema(text, {}), Notation.READABLE).codec_at((0,))
+    assert codec.encode({"order_id": "5", "orderId": 5}) == b"\x08\5"
+    with pytest.raises(InvalidValue, match="different values"):
+        codec.encode({"order_id": "5", "orderId": 6})
