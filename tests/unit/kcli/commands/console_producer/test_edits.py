@@ -149,6 +149,16 @@ def test_an_edit_of_a_plain_value_is_sent_or_rejected(name, data, new_value, new
     assert ([record.value for record in records], warnings) == ([data, new_data], [])
 
 
+def test_the_advice_for_an_edited_binary_uuid_keeps_it_in_16_bytes():
+    (line,) = consumed_lines([Record(0, 0, None, b"\xff" * 16, ())], value_format=Format("uuid"))
+    edit = edited(line, lambda value: "00000000-0000-0000-0000-000000000000")
+    with pytest.raises(Failure) as raised:
+        produced_records([edit], "--value-format uuid")
+    assert 'set "value_base64": "AAAAAAAAAAAAAAAAAAAAAA=="' in raised.value.advice
+    advised = edit.replace(b"/////////////////////w==", b"AAAAAAAAAAAAAAAAAAAAAA==")
+    assert produced_records([advised], "--value-format uuid")[0][0].value == bytes(16)
+
+
 def test_an_edit_of_the_raw_text_is_sent_once_the_decoded_field_is_removed():
     (line,) = consumed_lines([Record(0, 0, None, b"old", ())], value_format=Format("text"))
     edit = line.replace(b'"value":"old"', b'"value":"new"')
