@@ -194,7 +194,8 @@ def change_to_undo(
     if change.outcome != DONE and change.undoes is not None:
         return journal.find(change.undoes, cluster_id)
     if last_is_undone(journal.newest_first(cluster_id)):
-        explain_undone((journal.command, UNDO), change, last_in_effect(journal.newest_first(cluster_id)), line_of)
+        earlier = last_in_effect(journal.newest_first(cluster_id))
+        explain_undone((journal.command, UNDO), change, earlier, line_of, journal.can_undo)
         return None
     return change
 
@@ -210,14 +211,20 @@ def settle_undo(journal: Journal[EntryType], entry: EntryType) -> None:
 
 
 def explain_undone(
-    command: Sequence[str], undo: Change, earlier: Change | None, line_of: Callable[[Change], str]
+    command: Sequence[str],
+    undo: Change,
+    earlier: Change | None,
+    line_of: Callable[[Change], str],
+    can_undo: Callable[[Change], bool],
 ) -> None:
     """Print that the last change is already undone, and how to restore it or undo the previous change.
 
     command  the command that undoes an entry, without the entry's id
     """
     print_message("\n".join(["The last change was undone already:", *_fitted_lines(line_of(undo), "  ")]))
-    print_message(f"To restore it: {suggestions.suggest_command(*command, undo.id)}")
+    if can_undo(undo):
+        print_message(f"To restore it: {suggestions.suggest_command(*command, undo.id)}")
     if earlier is not None:
         print_message("\n".join(["The change before it:", *_fitted_lines(line_of(earlier), "  ")]))
-        print_message(f"To undo that as well: {suggestions.suggest_command(*command, earlier.id)}")
+        if can_undo(earlier):
+            print_message(f"To undo that as well: {suggestions.suggest_command(*command, earlier.id)}")

@@ -85,6 +85,10 @@ def _explain_undone(last: ToolChange) -> bool:
         return False
     earlier = next((change for change in changes() if change.entry.what != UNDO and not change.is_undone), None)
     change_history.explain_undone(
-        (UNDO,), last, earlier, lambda change: f"{change.id}  {change.tool}  {change.summary}"
+        (UNDO,),
+        last,
+        earlier,
+        lambda change: f"{change.id}  {change.tool}  {change.summary}",
+        lambda change: change.can_undo,
     )
     return True

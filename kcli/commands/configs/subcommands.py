@@ -83,7 +83,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
         from kcli.commands.configs.refill_undo import undo_refill_change
 
         return undo_refill_change(admin, change, dry_run=dry_run, yes=yes)
-    if not change.former:
+    if not JOURNAL.can_undo(change):
         entity = _entity_names(*entities_of(change))
         message = f"The previous password of {entity} is unknown, because brokers do not report passwords"
         if names := unrecorded_configs(change):

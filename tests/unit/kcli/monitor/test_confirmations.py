@@ -4,8 +4,10 @@ import socket
 
 import pytest
 
+from kcli.changes import journal
 from kcli.client.connection import Connection, contexts
 from kcli.errors import BrokerError, UsageError
+from kcli.monitor import command_runner
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.command_requests import Editor
 from kcli.monitor.doctor_loop import DoctorLoop
@@ -90,6 +92,18 @@ def test_add_never_replaces_a_user(commands, script):
     assert refusal(commands, change).startswith("The user ann already exists")
     with pytest.raises(UsageError, match="The user ann already exists"):
         preview(commands, FORMS["add-user"])
+
+
+def test_no_undo_is_offered_for_an_entry_that_has_only_deleted_a_password(script, tmp_path, monkeypatch):
+    def undo_after(line):
+        with open(tmp_path / "receipts", "w+b") as receipts:
+            monkeypatch.setenv(journal.RECEIPTS, receipts.name)
+            script(line)
+            return command_runner._undo_form(receipts)
+
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    assert undo_after("kcli configs --alter --user ann --add-config SCRAM-SHA-512=[password=a]")["journal"] == "configs"
+    assert undo_after("kcli configs undo") is None
 
 
 def test_a_new_password_never_brings_back_a_deleted_user(commands, script):
