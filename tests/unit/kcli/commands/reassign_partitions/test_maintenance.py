@@ -123,6 +123,14 @@ def test_reassignment_uses_the_context_throttle_unless_overridden(option, rate, 
     assert reassign(f"drain 3 --yes --interval 1 --context prod {option}")["applied"]["throttle"] == rate
 
 
+def test_a_context_throttle_of_0_matters_only_without_a_throttle_of_the_command(script, reassign, tmp_path):
+    script("kcli context set prod --bootstrap-server host1:9092 --throttle 7777777")
+    (file,) = tmp_path.rglob("config.toml")
+    file.write_text(file.read_text().replace("7777777", "0"))  # as earlier releases stored it
+    assert "To replace it: kcli context set prod --throttle" in script("kcli reassign drain 3 --context prod")
+    assert reassign("drain 3 --yes --interval 1 --context prod --throttle 9MB")["applied"]["throttle"] == 9_000_000
+
+
 def test_a_demotion_lasts_although_a_second_demotion_gives_the_broker_leaders_back(script, reassign):
     script("topic pairs 1:12:12 1:12:12 1:12:12")
     reassign("demote 1 --yes --interval 1")
