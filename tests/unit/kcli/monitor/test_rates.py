@@ -25,6 +25,12 @@ def test_values_of_an_unreachable_broker_are_unknown(tmp_path) -> None:
     assert state.topics["orders"].size is None
 
 
+def test_a_topic_is_not_idle_just_because_its_reachable_partitions_are(tmp_path) -> None:
+    offline = "broker 1 2\ntopic orders 1:12:12 -:2:2\n"
+    assert state_after(tmp_path, ORDERS, offline).topics["orders"].records_in is None
+    assert state_after(tmp_path, ORDERS, offline + "log orders 0 0 50 1 1").topics["orders"].records_in == 5
+
+
 def test_a_group_that_reads_faster_than_records_are_written_catches_up(tmp_path) -> None:
     group = "group g Classic consumer Stable\nmember g m-1 orders:0\n"
     state = state_after(
