@@ -202,6 +202,16 @@ def test_outdated_metadata_blocks_neither_another_partition_nor_force(story, ann
     assert story.replicas("a") + story.replicas("b") == [(1, 2), (1, 0)]
 
 
+def test_without_leader_epochs_the_longer_list_of_a_lagging_broker_is_not_taken_for_newer(story, ann):
+    story.ann.admin.reports_epochs = False
+    story.topic("a", (0, 2))
+    story.cluster.freeze_metadata(1)
+    ann("execute PLAN --yes", a=[(0,)])
+    ann("execute PLAN", a=[(3,)])
+    story.play(10)
+    assert story.replicas("a") == [(3,)]
+
+
 @pytest.mark.parametrize("problem", ["lags", "lags behind a recreation", "is unreachable"])
 def test_another_broker_blocks_no_plan_if_it_knows_nothing_newer(story, ann, problem):
     story.topic("a", (0,))
@@ -579,6 +589,26 @@ def test_the_last_plan_that_uses_the_rate_of_an_earlier_one_restores_it(story, a
     assert "broker" in "".join(ann(f"{line} --dry-run", b=[(1,)]))
     ann(line, b=[(1,)])
     assert story.configs() == permanent
+
+
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_a_terminal_says_that_the_throttles_are_cleared_only_if_none_remains(story, ann, bob, is_shared):
+    story.topic("a", (0,))
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    if is_shared:
+        bob("execute PLAN --throttle 1MB --additional", b=[(2,)])
+    output, _, code = run(["reassign", "cancel", "PLAN"], story.ann.admin, story.ann.home, columns=80)
+    assert (code, "The throttles have been cleared." in output) == (0, not is_shared)
+
+
+def test_cancel_keeps_permanent_rates_while_a_colleague_moves_another_partition(story, ann, bob, permanent):
+    story.topic("b", (0,), (2,))
+    bob("execute PLAN --throttle 1MB", b=[None, (0,)])
+    ann("execute PLAN --additional", b=[(1,)])
+    throttled = story.configs()
+    ann("cancel PLAN", b=[(1,)])
+    assert story.configs() == throttled
 
 
 def test_cancel_keeps_the_throttle_of_another_plan_of_this_machine(story, ann):

@@ -62,6 +62,14 @@ def test_only_the_run_that_changes_min_isr_changes_the_dynamic_default(hosts):
     assert hosts.world.configs[""] == {"min.insync.replicas": "3"}
 
 
+def test_a_dedicated_controller_needs_no_min_isr_for_it_to_take_effect(hosts):
+    hosts.script("set '' min.insync.replicas=1")
+    hosts.edit("settings: {}", "settings: {min.insync.replicas: 2}")
+    hosts.edit("id: 1, roles: [broker, controller]", "id: 1, roles: [controller], settings: {min.insync.replicas: 1}")
+    hosts("up --yes")
+    assert hosts.world.configs[""] == {"min.insync.replicas": "2"}
+
+
 def test_the_min_isr_of_one_host_does_not_change_the_dynamic_default(hosts):
     hosts.script("set '' min.insync.replicas=2")
     hosts.edit("{id: 4}", "{id: 4, settings: {min.insync.replicas: 1}}")
