@@ -52,7 +52,7 @@ def test_a_manifest_is_applied_exported_pruned_and_undone(calls, broker_kind, tm
             consumer.subscribe(["orders"])
             until(lambda: consumer.poll(0.1), 60, "a record")
             plan = json.loads(manifest("apply", "kafka.yaml", "less.yaml", "--prune", "--dry-run", "--output", "json"))
-        assert plan["changes"][0]["notes"] == ["brokers delete records that are older than 7d: 2 now"]
+        assert plan["changes"][0]["notes"] == ["brokers delete records that are older than 7d: up to 2 now"]
         assert plan["warnings"] == [
             "a producer of the last 10 minutes, if authenticated as shop, can no longer write topic orders.",
             "group bills (app at 127.0.0.1), if authenticated as billing, can no longer read topic orders.",

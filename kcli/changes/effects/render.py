@@ -51,8 +51,7 @@ def retention_lines(losses: Losses) -> list[str]:
 def _expiry_line(age_ms: int, expired: int | None) -> str:
     if age_ms == UNLIMITED_MS:
         return "The retention time will be unlimited."
-    amount = f"up to {expired}" if expired else number(expired)
-    return f"Brokers will delete records older than {format_config_duration(age_ms)}: {amount} now."
+    return f"Brokers will delete records older than {format_config_duration(age_ms)}: {up_to(expired)} now."
 
 
 def no_effect(compacted: Collection[str]) -> list[str]:
@@ -63,8 +62,11 @@ def no_effect(compacted: Collection[str]) -> list[str]:
     return [f"The retention has no effect on {names}, because cleanup.policy is compact, without delete."]
 
 
-def number(records: int | None) -> str:
-    return "an unknown number" if records is None else str(records)
+def up_to(expired: int | None) -> str:
+    """Word the number of expired records as an upper limit, because brokers delete only whole segments."""
+    if expired is None:
+        return "an unknown number"
+    return f"up to {expired}" if expired else "0"
 
 
 def _present_records(counts: Iterable[int | None]) -> str:

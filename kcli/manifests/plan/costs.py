@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from kcli.changes.effects.plan import RETENTION_MS, Effect, Losses, total
-from kcli.changes.effects.render import number
+from kcli.changes.effects.render import up_to
 from kcli.client.model import TopicPartition
 from kcli.errors import few_of
 from kcli.manifests.model import Change, Cost, Step
@@ -20,7 +20,7 @@ def of_losses(losses: Losses, *, names_topics: bool) -> Cost:
     """
     topics = losses.topics.values()
     notes = [
-        f"brokers delete records that are older than {short_value(RETENTION_MS, str(age_ms))}: {number(expired)} now"
+        f"brokers delete records that are older than {short_value(RETENTION_MS, str(age_ms))}: {up_to(expired)} now"
         for age_ms, expired in losses.expired_by_age.items()
     ]
     notes += [
