@@ -90,6 +90,13 @@ def refill_copies(
     ]
 
 
+def with_stopped_replicas(
+    partitions: Mapping[TopicPartition, Partition], alive: Collection[int]
+) -> dict[TopicPartition, Partition]:
+    """Return the partitions that a broker will copy once it has started."""
+    return {partition: state for partition, state in partitions.items() if {*state.replicas}.difference(alive)}
+
+
 def brokers_with_unlisted_replicas(layout: ReplicaLayout) -> set[int]:
     """The brokers whose log directories omit a replica that is in sync.
 

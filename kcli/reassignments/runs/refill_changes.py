@@ -20,6 +20,7 @@ from kcli.reassignments.runs.journal import claims_document, parse_claims
 from kcli.reassignments.throttles.refill_throttle import RefillThrottle, still_in_force
 from kcli.reassignments.throttles.throttle_claims import config_change, places
 from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs, parse_list
+from kcli_protocol.errors import ErrorCode
 
 THROTTLE = "throttle"
 UNTHROTTLE = "unthrottle"
@@ -43,7 +44,13 @@ class RefillConfigs(ClusterResources[ConfigKey, str | None]):
         return _read_configs(self.admin, keys)
 
     def send(self, values: ThrottleConfigs) -> Errors[ConfigKey]:
-        return throttles.change_throttles(self.admin, {key: config_change(key, value) for key, value in values.items()})
+        """A broker that has rejected a throttle also rejects its removal. That is no error if the value is right."""
+        changes = {key: config_change(key, value) for key, value in values.items()}
+        errors = throttles.change_throttles(self.admin, changes)
+        rejected = [key for key, error in errors.items() if error.code == ErrorCode.INVALID_CONFIG]
+        actual = self.read(rejected) if rejected else {}
+        unchanged = {key for key, value in actual.items() if self.matches(key, value, values[key])}
+        return {key: error for key, error in errors.items() if key not in unchanged}
 
     def name(self, key: ConfigKey) -> str:
         return f"{key.config} of {key.kind} {key.name}"

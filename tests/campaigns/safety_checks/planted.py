@@ -803,6 +803,16 @@ MOVING = (
         tests=(THROTTLE_TESTS,),
     ),
     GuardBug(
+        name="a-job-clears-the-throttle-of-a-stopped-broker",
+        file="kcli/reassignments/throttles/throttle_claims.py",
+        old="is_for_refill = key in others.of_refills or key in others.of_stopped",
+        new="is_for_refill = key in others.of_refills",
+        harm="a replaced broker catches up at full speed",
+        tests=(
+            "tests/golden/test_commands.py::test_command_output_matches_its_golden_file[reassign/refill_and_other_jobs]",
+        ),
+    ),
+    GuardBug(
         name="an-emptied-directory-keeps-its-cordon",
         file="kcli/reassignments/cordons.py",
         old="if not _may_have_dynamic_configs(admin, change.broker):",
