@@ -1,6 +1,7 @@
 """Three brokers with authentication, an authorizer and tokens; one monitor, and one browser with an editor's tab."""
 
 import uuid
+from base64 import b64decode
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -8,10 +9,10 @@ import pytest
 from playwright.sync_api import Browser
 
 from kcli.client.admin import Admin, connect
-from kcli.client.connection import Connection, properties
+from kcli.client.connection import Connection, properties, target
 from tests.support.running.browser import launch, open_tab
 from tests.support.running.monitor_page import MonitorPage, response_text, running_monitor
-from tests.support.servers.broker import Broker
+from tests.support.servers.broker import Broker, kcli
 from tests.support.servers.cluster import Cluster
 from tests.support.servers.nodes import HOST, Node
 from tests.support.servers.secured import Secured
@@ -95,3 +96,25 @@ def topic(cluster: SecuredCluster, monitor: str) -> str:
     name = create_topic(cluster.bootstrap, f"shop.{uuid.uuid4().hex[:8]}", 2, 1)
     until(lambda: name in response_text(monitor, "topic-names"), 60, "a poll")
     return name
+
+
+@pytest.fixture
+def user(cluster: SecuredCluster, admin: Admin) -> Iterator[str]:
+    """A user with a SCRAM password and a quota, both of which are removed after the test."""
+    for config in ("SCRAM-SHA-512=[password=sesame]", "request_percentage=50"):
+        assert kcli("configs", "--alter", "--user", "dora", "--add-config", config, *cluster.options).returncode == 0
+    yield "dora"
+    admin.alter_client_quotas((("user", "dora"),), {"request_percentage": None})
+    if "dora" in admin.describe_user_scram_credentials():
+        admin.alter_user_scram_credentials("dora", (), ["SCRAM-SHA-512"])
+
+
+@pytest.fixture
+def token_owner(cluster: SecuredCluster) -> Iterator[Admin]:
+    """The monitor's own user, who has one delegation token during the test."""
+    with connect(target.connection(cluster.options[1], cluster.options[3])) as owner:
+        owner.create_delegation_token(None, (), -1)
+        until(owner.describe_delegation_tokens, 60, "the token")
+        yield owner
+        for token in owner.describe_delegation_tokens():
+            owner.expire_delegation_token(b64decode(token.hmac), -1)

@@ -115,6 +115,12 @@ class MonitorPage:
             self.press("Close")
             expect(self.dialog).to_have_count(0)
 
+    def confirm_in_vain(self, error: str) -> None:
+        """Confirm a change, and assert that it fails with this text."""
+        self.dialog.locator(".buttons .primary").click()
+        expect(self.dialog.locator(".outcome")).to_have_text("Failed")
+        expect(self.dialog).to_contain_text(error)
+
     def change(self, button: str, values: dict[str, str | bool] | None = None, *, preview: str = "") -> None:
         """Make a change in the page, asserting that its preview contains the text `preview`."""
         expect(self.preview(button, values)).to_contain_text(preview)
