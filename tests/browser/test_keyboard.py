@@ -1,20 +1,28 @@
 """The page for a user without a mouse."""
 
+import re
+
 import pytest
-from playwright.sync_api import Locator, expect
+from playwright.sync_api import JSHandle, Locator, expect
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.client.model.results import require
 from tests.support.running.monitor_page import MonitorPage
-from tests.support.workloads.clients import create_topic
+from tests.support.workloads.clients import create_topic, produce
 
 TEXT_FIELDS = "input:is([type=text], [type=search], [type=password]):visible, textarea:visible"
-FOCUS_IS_ON_UNTYPED_FIELD = """() => document.activeElement.matches(
-    "input:is([type=text], [type=search], [type=password]), textarea") && document.activeElement.value !== "7/"
+# Tab stops at only one radio button of a group, so these count by their name.
+VISIT = """visited => {
+    const field = document.activeElement;
+    const key = field.type === "radio" ? field.name : field;
+    return visited.has(key) ? null : visited.add(key) && field.type;
+}"""
+UNVISITED = """(fields, visited) =>
+    fields.filter((field) => !visited.has(field.type === "radio" ? field.name : field)).map((field) => field.outerHTML)
 """
 MAX_TABS = 200
-# Each view, a text that shows that it has loaded, and the buttons that open its dialogs with fields.
+# Each view, a text that shows that it has loaded, and patterns for the buttons that open its dialogs with fields.
 VIEWS = {
     "topics": ("in sync", ["Create topic"]),
     "topic": (
@@ -24,44 +32,78 @@ VIEWS = {
             *("Add partitions", "Change replicas", "Add ACL"),
         ],
     ),
-    "records": ("There are no records", []),
-    "dead-letters": ("There are none.", []),
+    "records": ("1 record; there", ["Produce again", "Edit and produce", "Replay to .+", "Repair and produce to .+"]),
+    "dead-letters": ("Timeout", ["Replay all", "Replay Timeout from .+"]),
     "groups": ("Empty", []),
     "group": ("Empty", ["Reset offsets"]),
-    "broker": ("Changing it needs a restart.", []),
-    "cluster": ("metadata.version", ["Drain brokers", "Balance"]),
-    "security": ("Client address", ["Add ACL", "Add user", "Add quota", "Create token"]),
+    "brokers": ("up", []),
+    "broker": ("Changing it needs a restart.", [r"Change \S+", "Change the level of .+"]),
+    "cluster": ("metadata.version", ["Drain brokers", "Balance", "Change metadata.version"]),
+    "security": (
+        "Client address",
+        [
+            *("Add ACL", "Add user", "Change password of dora", "Add quota", "Change .+ of user dora"),
+            *("Create token", "Renew the token .+"),
+        ],
+    ),
     "sql": ("Ctrl-Enter", []),
+    "changes": ("The whole audit log", ["Undo the last change"]),
 }
 
 
-def type_into_every_field(editor: MonitorPage, scope: Locator) -> None:
+def tab_to_new_fields(editor: MonitorPage, scope: Locator, visited: JSHandle) -> None:
+    """Press Tab until every field has had the focus. Type into each text field, and toggle each checkbox."""
+    focused = editor.page.locator(":focus")
     for _ in range(MAX_TABS):
-        if editor.page.evaluate(FOCUS_IS_ON_UNTYPED_FIELD):
-            editor.type("7/")
-        texts = scope.locator(TEXT_FIELDS).evaluate_all("fields => fields.map((field) => field.value)")
-        if {*texts} <= {"7/"}:
-            return
+        match editor.page.evaluate(VISIT, visited):
+            case "text" | "search" | "password" | "textarea":
+                editor.type("7/")
+            case "checkbox":
+                was_checked = focused.is_checked()
+                editor.page.keyboard.press("Space")
+                expect(focused).to_be_checked(checked=not was_checked)
+        unvisited = scope.locator(":is(input, select, textarea):visible").evaluate_all(UNVISITED, visited)
+        if not unvisited:
+            break
         editor.page.keyboard.press("Tab")
-    pytest.fail(f"Tab does not reach every field, or a field ignores keys: {texts}")
+    assert unvisited == []
+    assert {*scope.locator(TEXT_FIELDS).evaluate_all("fields => fields.map((field) => field.value)")} <= {"7/"}
+
+
+def use_every_field(editor: MonitorPage, scope: Locator) -> None:
+    """Use the fields that are shown at first, and those that a radio button or the last choice of a menu reveals."""
+    visited = editor.page.evaluate_handle("new Set()")
+    tab_to_new_fields(editor, scope, visited)
+    for choice in scope.get_by_role("radio").all():
+        choice.press("Space")
+        expect(choice).to_be_checked()
+        tab_to_new_fields(editor, scope, visited)
+    for menu in scope.locator("select:visible").all():
+        menu.press("End")
+        expect(menu.locator("option").last).to_have_js_property("selected", True)
+        tab_to_new_fields(editor, scope, visited)
 
 
 @pytest.mark.parametrize("view", VIEWS)
-def test_every_field_is_reached_by_tab_and_takes_keys(editor, admin, topic: str, view: str) -> None:
+def test_every_field_is_reached_by_tab_and_takes_keys(editor, cluster, admin, topic: str, view: str, request) -> None:
     require(admin.alter_group_offsets({topic: {TopicPartition(topic, 0): CommittedOffset(0)}})[topic])
+    failure = {"__connect.errors.topic": "orders", "__connect.errors.exception.class.name": "Timeout"}
+    produce(cluster.bootstrap, topic, [b"letter"], key=b"k", headers=failure)
+    if view == "security":
+        request.getfixturevalue("user")
+        request.getfixturevalue("token_owner")
     loaded, buttons = VIEWS[view]
     editor.go(view, name=0 if view == "broker" else topic)
     editor.shows(loaded)
+    if view == "records":
+        editor.main.locator(".records summary").press("Enter")
     for button in buttons:
-        editor.main.get_by_role("button", name=button, exact=True).press("Enter")
+        editor.main.get_by_role("button", name=re.compile(f"^{button}$")).first.press("Enter")
         expect(editor.dialog).to_be_visible()
-        type_into_every_field(editor, editor.dialog)
-        for choice in editor.dialog.get_by_role("radio").all():  # some show further fields
-            choice.press("Space")
-            type_into_every_field(editor, editor.dialog)
+        use_every_field(editor, editor.dialog)
         editor.page.keyboard.press("Escape")
         expect(editor.dialog).to_have_count(0)
-    type_into_every_field(editor, editor.main)
+    use_every_field(editor, editor.main)
 
 
 def test_a_query_can_be_pasted_and_run_by_keys(editor) -> None:

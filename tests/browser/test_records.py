@@ -254,6 +254,14 @@ def test_each_sql_statement_has_its_table(editor) -> None:
     expect(editor.section("Result 3").get_by_role("row")).to_have_text(["bc", "23"])
 
 
+def test_an_sql_error_that_ends_with_a_question_gets_no_period(editor, topic: str) -> None:
+    editor.go("sql")
+    editor.fill({"Query": "SELECT lenght('a')"})
+    editor.press("Run")
+    expect(editor.main.get_by_role("alert")).to_contain_text('Did you mean "length"?')
+    expect(editor.main.get_by_role("alert")).not_to_contain_text("?.")
+
+
 def test_sql_view_cannot_access_files_and_shows_at_most_1000_rows(editor, tmp_path) -> None:
     (tmp_path / "notes.txt").write_text("private")
     for query in (f"SELECT * FROM read_text('{tmp_path}/notes.txt')", f"COPY (SELECT 1) TO '{tmp_path}/new.csv'"):

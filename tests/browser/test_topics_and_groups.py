@@ -32,6 +32,16 @@ def test_create_topic_form_requires_a_retention_unit_and_previews_the_retention(
     expect(dialog).to_contain_text(f"Create refunds at {cluster.options[1].split(',')[0]}")
 
 
+def test_a_dialog_shows_an_error_once(editor) -> None:
+    editor.go("topics")
+    editor.press("Create topic")
+    editor.fill({"Name": "refunds", "Retention": "30"})
+    expect(editor.dialog).to_contain_text("Add a unit to 30")
+    editor.press("Preview")
+    expect(editor.dialog.get_by_role("status")).to_contain_text("Add a unit to 30")
+    assert editor.dialog.inner_text().count("Add a unit to 30") == 1
+
+
 def test_internal_topics_are_hidden_until_their_checkbox_is_selected(editor, admin, topic: str) -> None:
     require(admin.alter_group_offsets({"hidden": {TopicPartition(topic, 0): CommittedOffset(0)}})["hidden"])
     editor.go("topics")
