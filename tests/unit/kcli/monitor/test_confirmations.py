@@ -106,6 +106,13 @@ def test_no_undo_is_offered_for_an_entry_that_has_only_deleted_a_password(script
     assert undo_after("kcli configs undo") is None
 
 
+def test_stopping_the_preview_of_a_drain_cancels_no_reassignment(commands):
+    change = preview(commands, FORMS["drain"])
+    assert commands.stop({"id": change.audited.id}, ANN)["id"] == change.audited.id
+    change.thread.join(60)
+    assert commands.changes({})["rows"] == []
+
+
 def test_a_new_password_never_brings_back_a_deleted_user(commands, script):
     change = preview(commands, FORMS["set-password"])
     del script.world.passwords["bob"]

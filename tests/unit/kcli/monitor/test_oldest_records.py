@@ -2,8 +2,10 @@
 
 import pytest
 
+from kcli.client.model import TopicPartition
 from kcli.errors import BrokerError, Unreachable
 from kcli.monitor.alert_rules import BEHIND, AlertRule
+from kcli.monitor.late_positions import AgeCheck
 from kcli.monitor.poller import Poller
 from kcli.monitor.rates import compute_state
 from kcli_protocol.errors import ErrorCode
@@ -241,6 +243,17 @@ def test_with_500_idle_groups_nothing_is_fetched_twice(monitor):
 def test_a_rule_finds_the_late_partition_of_a_group_without_members(monitor, pattern, limit_s, seconds):
     monitor.rules = [AlertRule(BEHIND, limit_s, group=pattern)]
     assert monitor.behind(0, UNEVEN.replace(GROUP, "group g Classic consumer Empty")) == {"g": seconds}
+
+
+def test_a_rule_about_lag_does_not_look_for_late_partitions(monitor):
+    monitor.rules = [AlertRule("lag", 600)]
+    assert monitor.behind(0, UNEVEN.replace(GROUP, "group g Classic consumer Empty")) == {"g": 60}
+
+
+def test_only_a_place_whose_lookup_has_failed_is_of_unknown_lateness():
+    late, recent, failed = (TopicPartition("t", number) for number in range(3))
+    check = AgeCheck(1000, [(late, 5), (recent, 5), (failed, 5)])
+    assert check.late_offsets({(late, 1000): 8, (recent, 1000): 5}) == {(late, 5): 3, (failed, 5): None}
 
 
 def test_a_group_that_is_late_in_many_partitions_costs_one_fetch(monitor):

@@ -1,5 +1,7 @@
 from kcli.client.model import Partition, Topic
-from kcli.monitor.rates import bytes_in, compute_state, replica_spread, trend
+from kcli.monitor.json_output import overview
+from kcli.monitor.rates import bytes_in, compute_state, records_out, replica_spread, trend
+from kcli.monitor.state import DoctorResult
 from kcli.monitor.traffic import ALL_TOPICS, TrafficCounters
 from tests.unit.kcli.monitor.polls import poll, state_after
 
@@ -29,6 +31,23 @@ def test_a_topic_is_not_idle_just_because_its_reachable_partitions_are(tmp_path)
     offline = "broker 1 2\ntopic orders 1:12:12 -:2:2\n"
     assert state_after(tmp_path, ORDERS, offline).topics["orders"].records_in is None
     assert state_after(tmp_path, ORDERS, offline + "log orders 0 0 50 1 1").topics["orders"].records_in == 5
+
+
+def test_a_cluster_that_reports_no_quorum_still_has_known_partitions(tmp_path) -> None:
+    state = compute_state(None, poll(tmp_path, ORDERS)._replace(quorum=None), {})
+    assert state.partition_counts["orders"] == (0, 0)
+
+
+def test_consumption_is_unknown_while_a_coordinator_is_silent(tmp_path) -> None:
+    reading = ORDERS + "log orders 0 0 100 1 1\ngroup g Classic consumer Stable\ncommit g orders 0 "
+    assert records_out(state_after(tmp_path, reading + "0", reading + "50")) == 5
+    assert records_out(state_after(tmp_path, reading + "0", reading + "50\nmute 2")) is None
+
+
+def test_health_is_good_only_after_the_checks_have_run(tmp_path) -> None:
+    state = state_after(tmp_path, ORDERS, ORDERS)
+    levels = [overview(state, result, ())["health"]["level"] for result in (None, DoctorResult(0, ()))]
+    assert levels == ["unknown", "good"]
 
 
 def test_a_group_that_reads_faster_than_records_are_written_catches_up(tmp_path) -> None:

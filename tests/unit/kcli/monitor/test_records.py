@@ -110,6 +110,13 @@ def test_live_search_shows_the_newest_matches_and_counts_the_skipped_ones(cluste
     )
 
 
+def test_live_search_names_the_partition_that_has_no_leader(cluster: LogCluster) -> None:
+    cluster.leaders["t", 1] = -1
+    with closing(search(cluster, Selection("t", "live"), 1).events()) as events:
+        event = next(event for event in events if "records" in event)
+    assert event["troubles"] == ["Not followed yet, for lack of a leader: t-1."]
+
+
 @pytest.mark.parametrize(
     ("fields", "line"),
     [
