@@ -9,7 +9,7 @@ from contextlib import suppress
 from kcli.changes.change_history import UndoneEntries
 from kcli.changes.config_journal import JOURNAL, REFILL_THROTTLE, is_refill_entry
 from kcli.changes.journal import ChangeEntry, Document
-from kcli.changes.outcomes import DONE
+from kcli.changes.outcomes import DONE, is_rejection
 from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ConfigKey
@@ -18,9 +18,8 @@ from kcli.reassignments import render
 from kcli.reassignments.runs import throttles
 from kcli.reassignments.runs.journal import claims_document, parse_claims
 from kcli.reassignments.throttles.refill_throttle import RefillThrottle, still_in_force
-from kcli.reassignments.throttles.throttle_claims import config_change, places
+from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, config_change, places
 from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs, parse_list
-from kcli_protocol.errors import ErrorCode
 
 THROTTLE = "throttle"
 UNTHROTTLE = "unthrottle"
@@ -29,28 +28,34 @@ UNTHROTTLE = "unthrottle"
 class RefillConfigs(ClusterResources[ConfigKey, str | None]):
     """The throttle configs of brokers and topics that are changed for `broker`.
 
-    result  the throttle after the change; None for an undo
+    result   the throttle after the change; None for an undo
+    earlier  the claims before the change
     """
 
     journal = JOURNAL
     may_lag = False  # reassignments change these configs too, so a difference from this journal is no sign of lag
 
-    def __init__(self, admin: Admin, broker: int, result: RefillThrottle | None = None) -> None:
+    def __init__(
+        self, admin: Admin, broker: int, result: RefillThrottle | None = None, earlier: Claims = NO_CLAIMS
+    ) -> None:
         super().__init__(admin)
         self._broker = broker
         self._result = result
+        self._earlier = earlier
 
     def read(self, keys: Collection[ConfigKey]) -> ThrottleConfigs:
         return _read_configs(self.admin, keys)
 
     def send(self, values: ThrottleConfigs) -> Errors[ConfigKey]:
-        """A broker that has rejected a throttle also rejects its removal. That is no error if the value is right."""
+        """A config whose change is rejected keeps its earlier claim, or gets none: there is nothing new to restore."""
         changes = {key: config_change(key, value) for key, value in values.items()}
         errors = throttles.change_throttles(self.admin, changes)
-        rejected = [key for key, error in errors.items() if error.code == ErrorCode.INVALID_CONFIG]
-        actual = self.read(rejected) if rejected else {}
-        unchanged = {key for key, value in actual.items() if self.matches(key, value, values[key])}
-        return {key: error for key, error in errors.items() if key not in unchanged}
+        if self._result is not None:
+            rejected = {key for key, error in errors.items() if is_rejection(error)}
+            claims = {key: claim for key, claim in self._result.claims.items() if key not in rejected}
+            claims |= {key: claim for key, claim in self._earlier.items() if key in rejected}
+            self._result = self._result._replace(claims=claims)
+        return errors
 
     def name(self, key: ConfigKey) -> str:
         return f"{key.config} of {key.kind} {key.name}"

@@ -4,7 +4,10 @@ import os
 
 import pytest
 
-from kcli.changes.effects import render
+from kcli.changes.effects import render, usage
+from kcli.client.model import TopicPartition
+from kcli.errors import BrokerError
+from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script
 from tests.support.running.terminal import Keyboard
 
@@ -81,6 +84,14 @@ def test_a_size_limit_that_no_partition_exceeds_deletes_nothing_now(preview):
 def test_a_retention_has_no_effect_on_a_topic_that_is_only_compacted(preview, option, policy, has_note):
     output = preview(f"configs alter orders retention.ms=1h {option}", f"set orders cleanup.policy={policy}")
     assert ("The retention has no effect on orders" in output) is has_note
+
+
+def test_an_offset_that_cannot_be_read_is_not_counted(tmp_path):
+    script = Script(tmp_path)
+    script(WORLD)
+    script.world.committed["late"][TopicPartition("orders", 0)] = BrokerError(ErrorCode.UNSTABLE_OFFSET_COMMIT)
+    groups = usage.group_offsets(script.world, ["orders"])
+    assert ([*groups.offsets], groups.is_complete) == (["quick"], False)
 
 
 def test_many_groups_are_listed_with_the_largest_loss_first():

@@ -41,7 +41,11 @@ def test_voter_counts_as_alive_only_after_its_last_fetch_time_advances_twice():
 
 
 def test_slightly_different_times_of_one_fetch_do_not_show_a_live_voter():
-    assert silent_voters([quorum_with([NOW_MS, NOW_MS + jitter_ms]) for jitter_ms in (0, 1, -1, 20)]) == {1}
+    assert silent_voters([quorum_with([NOW_MS, NOW_MS + jitter_ms]) for jitter_ms in (0, 1, -1, 20, 50, -50)]) == {1}
+
+
+def test_a_voter_that_leaves_the_quorum_between_polls_is_ignored():
+    assert silent_voters([quorum_with([500] * 3), quorum_with([600] * 2), quorum_with([700] * 2)]) == set()
 
 
 def test_quorum_leader_that_dies_between_polls_is_reported_silent():

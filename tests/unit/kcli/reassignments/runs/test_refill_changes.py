@@ -1,0 +1,34 @@
+"""The journal says which throttle of a replaced broker is in force."""
+
+import pytest
+
+from kcli.reassignments.runs.refill_changes import recorded_throttle
+from tests.support.fake_admin.world import Script
+
+
+@pytest.fixture
+def script(tmp_path):
+    script = Script(tmp_path)
+    script("broker 1 2 3\ntopic orders 1:123:12\nbroker 3 gone\nkcli reassign throttle 5MB --broker 3")
+    return script
+
+
+def test_a_throttle_belongs_to_its_cluster(script, tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    assert recorded_throttle("world").brokers == {3}
+    assert recorded_throttle("another").brokers == set()
+
+
+def test_a_removal_that_was_partly_rejected_can_be_repeated(script):
+    assert "exit 1" in script("dirs 2 /b\nset 2 cordoned.log.dirs=/a\nkcli reassign unthrottle --broker 3")
+    assert "Removed the throttle for broker 3" in script("dirs 2 /a /b\nkcli reassign unthrottle --broker 3")
+    assert "throttled.rate" not in script("kcli configs --describe --entity-type brokers")
+
+
+def test_a_rejection_without_a_remedy_suggests_no_other_command(script):
+    output = script("refuse 31 incremental_alter_configs\nkcli reassign throttle 9MB --broker 3")
+    assert "Cannot change leader.replication.throttled.rate of broker 1" in output
+    assert [line for line in output.splitlines() if "kcli" in line] == [
+        "! Any other change is in force. Repeat the command, or restore the previous throttles: "
+        "kcli reassign unthrottle --broker 3"
+    ]
