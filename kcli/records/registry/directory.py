@@ -184,6 +184,7 @@ class DirectoryReader:
         self.url = directory.path
         self.schema_by_id = directory.schema_by_id
         self.schema_by_guid = directory.schema_by_guid
+        self.subjects_using = directory.subjects_using
         self.version = directory.version
 
     def subjects(self, *, deleted: bool = False) -> list[str]:
