@@ -427,6 +427,21 @@ def test_deleted_records_that_were_never_selected_are_not_reported(
     assert copy(line)["result"]["deleted"] == []
 
 
+@pytest.mark.long
+@pytest.mark.parametrize(("last", "exit_code"), [(3, 0), (4, 1)])
+def test_last_reports_a_gap_only_if_too_few_records_remain(broker, copy, kcli, last, exit_code) -> None:
+    """Three records and a transaction marker remain, in four offsets."""
+    source = create_topic(broker.bootstrap)
+    produce(broker.bootstrap, source, VALUES[:10])
+    line = f"{source} --to-prefix copy- --create --last {last}"
+    copy(line)
+    KeyedApplication(broker.bootstrap, source).send(({"value": value} for value in VALUES), "commit")
+    until(lambda: kcli(f"get-offsets --topic {source}")[0].endswith(":111\n"), 30, "the marker")
+    delete_records(broker, source, 107)
+    result = copy(line, exit_code=exit_code)["result"]
+    assert (result["records"], len(result["deleted"])) == (3, exit_code)
+
+
 @pytest.mark.parametrize(
     "selection",
     ["--since -1h", *(pytest.param(text, marks=pytest.mark.long) for text in ("--last 500", "--until +1h"))],

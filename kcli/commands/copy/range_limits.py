@@ -21,10 +21,13 @@ def resolve(
     )
 
 
-def cut_off(source: RangeSource, chosen: Sequence[OffsetRange], earlier: CopyState) -> set[TopicPartition]:
+def cut_off(
+    source: RangeSource, chosen: Sequence[OffsetRange], earlier: CopyState, last: int | None
+) -> set[TopicPartition]:
     """Return the partitions that have lost records since the earlier run, and have none left before their range.
 
-    Only a record that is left, and is not selected, shows that the deleted ones were not selected either.
+    A record that is left, and is not selected, shows that the deleted ones were not selected either. So does a range
+    that has all the `last` records that --last asks for.
     """
     skipped = [
         part._replace(start=left.start, end=part.start)
@@ -33,5 +36,15 @@ def cut_off(source: RangeSource, chosen: Sequence[OffsetRange], earlier: CopySta
     ]
     existing = source.existing_parts(skipped) if skipped else []
     after_gaps = [part for part, whole in zip(existing, skipped, strict=True) if part.start > whole.start]
-    with_records = {batch.topic_partition for batch in source.first_batches(after_gaps, SAMPLE_BYTES, 1)}
-    return {part.topic_partition for part in after_gaps} - with_records
+    doubtful = _without_records(source, after_gaps)
+    if not last or not doubtful:
+        return doubtful
+    # Offsets do not count records. A range is full if it has a record before its last N - 1.
+    ranges = [part for part in chosen if part.topic_partition in doubtful]
+    tails = source.last_records(ranges, last - 1)
+    return _without_records(source, [part._replace(end=tail.start) for part, tail in zip(ranges, tails, strict=True)])
+
+
+def _without_records(source: RangeSource, ranges: Sequence[OffsetRange]) -> set[TopicPartition]:
+    with_records = {batch.topic_partition for batch in source.first_batches(ranges, SAMPLE_BYTES, 1) if batch.count}
+    return {part.topic_partition for part in ranges} - with_records
