@@ -2,8 +2,10 @@
 
 `column_types` prevents this for the fields of topics. This module finds the other cases by querying DuckDB: the results
 of -> and ->>, structs and lists that contain JSON, and the JSON columns of tables that earlier statements have created.
+It also rejects a statement that would take a JSON string for its text, although it has quotes.
 """
 
+import re
 from collections.abc import Collection, Iterator
 
 import duckdb
@@ -11,7 +13,7 @@ from duckdb.sqltypes import DuckDBPyType
 from sqlglot import exp
 
 from kcli.commands.sql.database import Database
-from kcli.commands.sql.field_usage import sorted_by
+from kcli.commands.sql.field_usage import PARTS, STRING_FUNCTIONS, sorted_by
 from kcli.errors import Failure
 from kcli.report import printable
 
@@ -22,10 +24,17 @@ _HAS_NUMBERS = """
     SELECT bool_or(json_type(item) IN ('BIGINT', 'UBIGINT', 'DOUBLE')) AND count(TRY_CAST(item->>'$' AS DOUBLE)) > 1
     FROM ({})
 """
+_HAS_STRINGS = "SELECT bool_or(json_type(#1) = 'VARCHAR') FROM ({})"
+_MATCHING = (exp.EQ, exp.NEQ, exp.In, exp.Like, exp.ILike)
+# A literal that is meant for the JSON text, or a pattern to which the quotes make no difference.
+_FITS_JSON_TEXT = re.compile(r'.*".*|[{\[].*|%.*%|%', re.DOTALL)
 
 
 def check_order(database: Database, tree: exp.Expr, tables: Collection[str]) -> None:
-    """Raise Failure if the statement orders JSON numbers. It is not checked if it reads more than these `tables`."""
+    """Raise Failure if the statement orders JSON numbers, or matches quoted JSON strings.
+
+    It is not checked if it reads more than these `tables`.
+    """
     known_names = {name.lower() for name in (*tables, *(cte.alias for cte in tree.find_all(exp.CTE)))}
     # A file or a table function may be a pipe, which can be read only once.
     sources = (table for table in tree.find_all(exp.Table) if table.find_ancestor(exp.Select))
@@ -34,6 +43,11 @@ def check_order(database: Database, tree: exp.Expr, tables: Collection[str]) -> 
     for arrow in [node for node in tree.find_all(exp.Lambda) if node.this.is_string]:
         # As the argument of a function, sqlglot takes column->'key' for a lambda.
         arrow.replace(exp.JSONExtract(this=exp.Column(this=arrow.expressions[0]), expression=arrow.this))
+    for field in _fields_used_as_strings(tree):
+        query = _values_of(field)
+        if query and _is_json(database, query) and _is_true(database, _HAS_STRINGS.format(query)):
+            typed = printable(field.sql("duckdb"))
+            raise Failure(f"{typed} is JSON, so its strings have quotes.", f"Use ({typed}->>'$') to get the strings.")
     for operand in _ordered_operands(tree):
         query = _values_of(operand)
         if query is None or (path := _path_of_json_numbers(database, query)) is None:
@@ -48,6 +62,18 @@ def check_order(database: Database, tree: exp.Expr, tables: Collection[str]) -> 
             f"{typed} comes from JSON, so SQL would compare its numbers as strings.",
             f"Use TRY_CAST({typed} AS DOUBLE) to compare numbers, or ({typed})::VARCHAR to compare strings.",
         )
+
+
+def _fields_used_as_strings(tree: exp.Expr) -> Iterator[exp.Expr]:
+    for node in tree.find_all(*_MATCHING, *STRING_FUNCTIONS):
+        operands = list(node.iter_expressions())
+        if isinstance(node, STRING_FUNCTIONS):
+            operands = [node.this]
+        elif all(_FITS_JSON_TEXT.fullmatch(operand.name) for operand in operands if operand.is_string):
+            continue
+        for operand in operands:
+            if isinstance(operand, exp.Column | exp.Dot | exp.Bracket) and operand.name.lower() not in PARTS:
+                yield operand
 
 
 def _ordered_operands(tree: exp.Expr) -> Iterator[exp.Expr]:
@@ -113,16 +139,27 @@ def _values_of(operand: exp.Expr) -> str | None:
     return f"SELECT {value.sql('duckdb')} FROM ({query.sql('duckdb')})" if is_position else query.sql("duckdb")
 
 
-def _path_of_json_numbers(database: Database, query: str) -> str | None:
-    """Return where the columns of a query have JSON numbers, such as `.price`; empty for a column itself."""
+def _types(database: Database, query: str) -> list[DuckDBPyType]:
     try:
-        column_types = database.sql(query).types
+        return database.sql(query).types
     except (duckdb.BinderException, duckdb.CatalogException, duckdb.ParserException):
         # The operand is invalid outside of its context, or the statement has an error, which is reported when it runs.
-        return None
-    for number, column_type in enumerate(column_types, start=1):
+        return []
+
+
+def _is_json(database: Database, query: str) -> bool:
+    return [str(column_type) for column_type in _types(database, query)] == ["JSON"]
+
+
+def _is_true(database: Database, query: str) -> bool:
+    return database.execute(query).fetchall() == [(True,)]
+
+
+def _path_of_json_numbers(database: Database, query: str) -> str | None:
+    """Return where the columns of a query have JSON numbers, such as `.price`; empty for a column itself."""
+    for number, column_type in enumerate(_types(database, query), start=1):
         for path, items in _json_items(f"SELECT #{number} AS item FROM ({query})", column_type):
-            if database.execute(_HAS_NUMBERS.format(items)).fetchall() == [(True,)]:
+            if _is_true(database, _HAS_NUMBERS.format(items)):
                 return path
     return None
 

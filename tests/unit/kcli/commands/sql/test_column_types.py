@@ -521,6 +521,22 @@ def test_a_sum_over_a_stored_json_column_names_the_cast(topic, duck):
     assert duck.execute("SELECT sum(TRY_CAST(value.amount AS DOUBLE)) FROM kept").fetchall() == [(30,)]
 
 
+@pytest.mark.parametrize("condition", ["{} = 'new'", "{} IN ('new')", "{} LIKE 'n%'", "upper({}) = 'NEW'"])
+def test_a_string_in_a_stored_json_column_is_not_matched_with_its_quotes(topic, duck, condition):
+    topic.write_json(*({"state": "new"},) * 30, "oops").query("CREATE OR REPLACE TEMP TABLE kept AS SELECT * FROM t")
+
+    def count(condition):
+        statement = f"SELECT count(*) FROM kept WHERE {condition}"
+        json_order.check_order(duck, plan.parse(statement), ["kept"])
+        return duck.execute(statement).fetchall()
+
+    with pytest.raises(Failure, match="its strings have quotes") as raised:
+        count(condition.format("value.state"))
+    assert "(value.state->>'$')" in raised.value.advice
+    for fitting in (condition.format("(value.state->>'$')"), "value.state LIKE '%ew%'", "value LIKE '{%'"):
+        assert count(fitting) == [(30,)]
+
+
 def test_a_string_is_found_in_a_field_that_a_schema_declares_as_a_number(topic):
     topic.write(record(id="long"), {"id": 17}).write_json({"id": "A-17"})
     assert topic.query("SELECT value.id::VARCHAR FROM t") == [("17",), ("A-17",)]
