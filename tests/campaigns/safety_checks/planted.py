@@ -973,6 +973,14 @@ MOVING = (
         tests=(f"{FENCING_TESTS}::test_an_unclean_election_is_advised_only_if_it_cannot_choose_an_unfinished_copy",),
     ),
     GuardBug(
+        name="unclean-elections-are-enabled-beside-a-new-replica",
+        file="kcli/reassignments/fencing.py",
+        old="if not running:",
+        new="if True:",
+        harm="the advised config elects a half-copied replica, and cuts the original ones to its log",
+        tests=(f"{FENCING_TESTS}::test_an_unclean_election_is_advised_only_if_it_cannot_choose_an_unfinished_copy",),
+    ),
+    GuardBug(
         name="a-listed-observer-counts-as-running",
         file="kcli/reassignments/hidden_moves.py",
         old=" - silent_voters(quorums)",
