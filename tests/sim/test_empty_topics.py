@@ -1,4 +1,4 @@
-"""A topic is empty only if no replica that responds has a longer log."""
+"""A topic is empty only if all in-sync replicas respond, and none has a longer log."""
 
 from kcli.changes.effects.record_counts import count_records
 from kcli_protocol.special_timestamps import LATEST
@@ -20,8 +20,8 @@ def test_records_that_a_leader_hides_for_lack_of_followers_make_the_count_unknow
         assert count(cluster) is None
 
 
-def test_a_silent_follower_does_not_keep_a_topic_from_being_empty():
+def test_a_silent_follower_in_the_isr_makes_the_count_unknown():
     with benchmark_cluster(((1, 2),)) as cluster:
         assert count(cluster) == 0
         cluster.cut(2)
-        assert count(cluster) == 0
+        assert count(cluster) is None

@@ -348,7 +348,8 @@ def test_a_manifest_does_not_record_a_config_that_brokers_hide(session):
     session.after_next(method, lambda: session.time_out_after_work(method, stays_silent=True))
     session.kcli("manifest apply kafka.yaml --yes")
     (path,) = session.home.glob("*/journal/manifest/*.json")
-    assert '"listener.name.web.token", null, "(hidden)"' in path.read_text()
+    assert json.loads(path.read_text())["changes"] == [["brokers", "1", "listener.name.web.token", None, "(hidden)"]]
+    assert "Sesame" not in path.read_text()
 
 
 def test_an_unconfirmed_undo_stays_unknown_if_its_repetition_is_rejected(session):

@@ -17,6 +17,7 @@ ROWS = {
     "commands/configs/alter": ["undoing", "changing an internal topic", "lowering the retention"],
     "commands/console_consumer/consume": ["consuming as a group"],
     "commands/console_consumer/filtered_group": ["consuming as a group"],
+    "commands/configs/refill_undo": ["undoing"],
     "commands/consumer_groups/subcommands": ["undoing", "copying offsets"],
     "commands/copy/run": ["copying records"],
     "commands/dead_letters/replay": ["replaying"],

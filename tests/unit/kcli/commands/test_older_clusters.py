@@ -100,19 +100,18 @@ def test_the_warning_about_a_broker_config_follows_what_the_broker_reports(kcli,
 
 
 @pytest.mark.parametrize(
-    ("entity", "line", "description"),
+    ("entity", "line"),
     [
-        ("--topic orders", "retention.ms=${env:VALUE}", "retention.ms=777000"),
-        ("--broker 1", COMMON_CONFIG + "=${env:VALUE}", f"{COMMON_CONFIG}=777000"),
-        ("--user ann", "producer_byte_rate=${env:VALUE}", "producer_byte_rate=777000"),
+        ("--topic orders", "retention.ms=${env:VALUE}"),
+        ("--broker 1", COMMON_CONFIG + "=${env:VALUE}"),
+        ("--user ann", "producer_byte_rate=${env:VALUE}"),
     ],
 )
-def test_a_config_file_takes_local_values_with_a_warning(kcli, tmp_path, monkeypatch, entity, line, description):
+def test_a_config_file_sends_no_local_values(kcli, tmp_path, monkeypatch, entity, line):
     monkeypatch.setenv("VALUE", "777000")
     (tmp_path / "new.properties").write_text(PROVIDERS + line)
-    _, err, code = kcli(f"configs --alter {entity} --add-config-file new.properties")
-    assert (code, "on this machine" in err, "use --add-config." in err) == (0, True, True)
-    assert description in kcli(f"configs --describe {entity}")[0]
+    out, err, _ = kcli(f"configs --alter {entity} --add-config-file new.properties")
+    assert "777000" not in out + err + kcli(f"configs --describe {entity}")[0]
 
 
 def test_a_config_file_without_providers_gets_no_warning(kcli, tmp_path) -> None:

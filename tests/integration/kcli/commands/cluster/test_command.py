@@ -352,7 +352,7 @@ def test_brokers_are_added_and_removed(user: User) -> None:
         assert sorted(path.name for path in user.default.glob("node-*")) == ["node-0", "node-2"]
         listed = user("list-endpoints", "--include-fenced-brokers", "--bootstrap-server", f"localhost:{user.port}")[0]
         assert [line.split()[0] for line in listed.splitlines()] == ["ID", "0", "2"]
-        assert user("unregister", "--id", "2", "--bootstrap-server", f"localhost:{user.port}")[1:] == ("", 0)
+        assert user("unregister", "--id", "2", "--yes", "--bootstrap-server", f"localhost:{user.port}")[1:] == ("", 0)
         assert user("remove", "2") == ("Node 2 removed.\n", "", 0)
     finally:
         user("down")
