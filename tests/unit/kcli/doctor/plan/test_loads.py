@@ -7,7 +7,7 @@ import pytest
 from kcli.client.model import Broker, Cluster, Partition, Topic, TopicDescription, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.doctor import plan
-from kcli.doctor.model import Snapshot
+from kcli.doctor.model import NO_RESPONSE, ConnectionProblem, Snapshot
 from kcli.doctor.render import format_message
 from kcli.monitor.balance_rows import balance_rows
 
@@ -126,3 +126,15 @@ def test_broker_balance_table_has_relative_load_bars_and_null_for_unknown_loads(
     }
     row = balance_rows(snapshot._replace(directories={}, rates={}))[0]
     assert (row["diskBytes"], row["bytesInPerSecond"], row["leaders"]) == (None, None, 2)
+
+
+def test_broker_balance_table_does_not_show_unknown_traffic_as_zero() -> None:
+    snapshot = cluster([((1, 2), GB, 0), ((2, 3), GB, MB)], racks="----")
+    dead = snapshot._replace(
+        contact_problems={2: ConnectionProblem(NO_RESPONSE, "Connection refused")},
+        rates={TopicPartition("orders", 0): 0},
+    )
+    assert [row["bytesInPerSecond"] for row in balance_rows(snapshot)] == [0, MB, MB, 0]
+    assert [row["bytesInPerSecond"] for row in balance_rows(dead)] == [0, None, None, 0]
+    dead_follower = dead._replace(contact_problems={3: dead.contact_problems[2]}, rates=snapshot.rates)
+    assert [row["bytesInPerSecond"] for row in balance_rows(dead_follower)] == [0, MB, None, 0]
