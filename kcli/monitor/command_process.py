@@ -22,7 +22,7 @@ from contextlib import ExitStack
 from typing import IO
 
 from kcli.changes.journal import RECEIPTS
-from kcli.client.connection import Connection
+from kcli.client.connection import Connection, contexts
 from kcli.command_line.protection import APPROVED, PINNED
 from kcli.command_line.suggestions import SHOWN_OPTIONS
 from kcli.errors import Failure
@@ -94,6 +94,8 @@ class CommandProcess:
             variables = {RECEIPTS: f"/dev/fd/{receipts}", SHOWN_OPTIONS: shlex.join(cluster.cluster_options)}
             if (pin := cluster.connection.pin) and pin.cluster_id:
                 variables[PINNED] = pin.cluster_id
+            if cluster.connection.context:
+                variables[contexts.MONITORED_CONTEXT] = cluster.connection.context
             if command.approved_context:
                 variables[APPROVED] = command.approved_context
             self._process = subprocess.Popen(
