@@ -6,7 +6,7 @@ from kcli.client.model import ConfigEntry
 from kcli.client.model.moves import ConfigKey, ThrottleClaim
 from kcli.reassignments.runs.throttles import read_throttles
 from kcli.reassignments.throttles.throttle_claims import ThrottlesInUse, release_claims
-from kcli.reassignments.throttles.throttle_configs import DEFAULT, LEADER_RATE, value_in_force
+from kcli.reassignments.throttles.throttle_configs import DEFAULT, FOLLOWER_RATE, LEADER_RATE, value_in_force
 from kcli_server.model.features import LEVELS
 from tests.support.fake_admin.world import World
 
@@ -34,3 +34,24 @@ def test_a_refill_falls_back_to_the_default_rate_only_if_the_run_has_replaced_th
     refill = ThrottlesInUse(of_refills=frozenset({key}))
     release = release_claims(claims, (), configs, moves=(), others=refill, is_late=False)
     assert (key in release.remaining, key in release.changes) == (is_kept, not is_kept)
+
+
+@pytest.mark.parametrize(
+    ("original", "leader_rate", "follower_rate", "expected"),
+    [
+        pytest.param("30", "90", "30", "90", id="unthrottle --broker has restored a permanent rate"),
+        pytest.param("30", None, "30", None, id="unthrottle --broker has deleted the rate"),
+        pytest.param("30", "80", "80", "30", id="somebody has sped up the move"),
+        pytest.param("30", None, None, "30", id="Kafka's --verify has deleted all rates"),
+        pytest.param("70", "90", "30", "70", id="the run has replaced a permanent rate"),
+    ],
+)
+def test_a_release_does_not_bring_back_the_rate_of_a_refill_that_has_ended(
+    original, leader_rate, follower_rate, expected
+):
+    leader, follower = (ConfigKey("broker", "1", name) for name in (LEADER_RATE, FOLLOWER_RATE))
+    claims = {leader: ThrottleClaim(original, "30", stale_value=original), follower: ThrottleClaim(None, "30")}
+    configs = {leader: leader_rate, follower: follower_rate}
+    changes, _ = release_claims(claims, (), configs, moves=(), others=ThrottlesInUse(), is_late=False)
+    after = configs | {key: change.value for key, change in changes.items()}
+    assert after == {leader: expected, follower: None}
