@@ -5,6 +5,7 @@ import pytest
 from kcli.client.model import ConfigEntry
 from kcli.client.model.moves import ConfigKey, ThrottleClaim
 from kcli.reassignments.runs.throttles import read_throttles
+from kcli.reassignments.throttles.refill_throttle import RefillThrottle, lowered_by_moves
 from kcli.reassignments.throttles.throttle_claims import ThrottlesInUse, release_claims
 from kcli.reassignments.throttles.throttle_configs import DEFAULT, FOLLOWER_RATE, LEADER_RATE, value_in_force
 from kcli_server.model.features import LEVELS
@@ -55,3 +56,13 @@ def test_a_release_does_not_bring_back_the_rate_of_a_refill_that_has_ended(
     changes, _ = release_claims(claims, (), configs, moves=(), others=ThrottlesInUse(), is_late=False)
     after = configs | {key: change.value for key, change in changes.items()}
     assert after == {leader: expected, follower: None}
+
+
+@pytest.mark.parametrize(
+    ("leader_rate", "follower_rate", "is_lowered"),
+    [("10", "10", True), ("10", None, False), ("30", "30", False), ("60", "60", False), ("20", "20", False)],
+)
+def test_a_rate_that_an_unverified_reassignment_has_lowered_is_recognized(leader_rate, follower_rate, is_lowered):
+    leader, follower = (ConfigKey("broker", "1", name) for name in (LEADER_RATE, FOLLOWER_RATE))
+    recorded = RefillThrottle(frozenset({3}), {leader: ThrottleClaim("20", "30", stale_value="20")})
+    assert bool(lowered_by_moves(recorded, {leader: leader_rate, follower: follower_rate})) == is_lowered
