@@ -190,7 +190,9 @@ def test_a_tab_follows_its_context_and_is_refused_by_the_monitor_of_another(brow
             editor.press("Add partitions")
             expect(editor.dialog.locator(".outcome")).to_have_text("Failed")
             expect(editor.page.get_by_role("banner")).to_contain_text("protected")
-            editor.fill({"Context name": "staging"})
+            editor.dialog.get_by_label("Total partitions").press("Tab")
+            editor.type("staging")
+            expect(editor.dialog.get_by_label("Context name")).to_have_value("staging")
             editor.change("Preview")
         with running_monitor(tmp_path, *options, "--context", "prod") as url:
             editor.shows("This page is for staging", "the monitor now shows prod")
