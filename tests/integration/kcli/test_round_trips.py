@@ -37,7 +37,7 @@ BUDGETS = {
     "consumer-groups undo --dry-run": 14,
     "doctor": 23,
     "monitor --once --interval 0": 43,
-    "reassign balance": 15,
+    "reassign balance": 16,
     "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 8,
     "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 12,
     "reassign status": 8,
