@@ -98,6 +98,16 @@ def test_delete_records_dialog_can_delete_all_records_of_a_topic(editor, cluster
     expect(editor.main.locator(".tile", has_text="counted in offsets").locator("strong")).to_have_text("0")
 
 
+def test_delete_records_dialog_says_that_there_is_nothing_to_delete(editor, topic: str) -> None:
+    editor.go("topic", name=topic)
+    editor.main.get_by_role("button", name="Delete records").click()
+    dialog = editor.main.page.get_by_role("dialog")
+    dialog.get_by_role("radio", name="all records").click()
+    dialog.get_by_role("button", name="Preview").click()
+    expect(dialog).to_contain_text("There were no records to delete.")
+    expect(dialog).not_to_contain_text("delete operation")
+
+
 def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cluster, admin, topic: str) -> None:
     for hour in range(4):
         produce(cluster.bootstrap, topic, [b"%d" % hour], timestamp=NOON_UTC_MS + hour * HOUR_MS)

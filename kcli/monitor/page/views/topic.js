@@ -108,7 +108,11 @@ function changeButtons(name, current) {
         { name: "which", title: "Delete", kind: "radio", choices: [["all", "all records"], ["old", "the records before a time"]] },
         { name: "before", title: "Before", kind: "time", showIf: ({ which }) => which === "old" },
       ],
-      reword: (output) => output.replace(/^partition: (\S+)\tlow_watermark: (?:\d+ -> )?(\d+)/gm, "$1, new first offset $2").replaceAll("\t", ": "),
+      reword: (output) =>
+        output
+          .replace(/^(Executing records delete operation|Records delete operation completed:)\n/gm, "")
+          .replace(/^partition: (\S+)\tlow_watermark: (?:\d+ -> )?(\d+)/gm, "$1, new first offset $2")
+          .replaceAll("\t", ": "),
       danger: true,
     })),
     remove: change("Delete topic", "delete-topic", (details) => ({

@@ -65,3 +65,15 @@ def test_delete_records_on_a_terminal_shows_a_preview_and_prompts(
     _, err, ended = run(["delete-records", "--offset-json-file", "one.json"], world, tmp_path)
     assert "1 record(s) of 1 partition(s) would be deleted\nDelete these records at localhost:9092? [y/N]: " in err
     assert (ended, world.logs["t", 0].start) == (code, start)
+    assert "no records to delete" not in err
+
+
+@pytest.mark.parametrize(("offset", "code"), [(1, 0), (1_000_000, 1)])
+def test_delete_records_on_a_terminal_says_that_there_was_nothing_to_delete_unless_it_fails(
+    offset: int, code: int, world: World, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("sys.stdin", TerminalText(""))
+    (tmp_path / "one.json").write_text(f'{{"partitions": [{{"topic": "t", "partition": 0, "offset": {offset}}}]}}')
+    _, err, ended = run(["delete-records", "--offset-json-file", "one.json"], world, tmp_path)
+    assert (ended, world.logs["t", 0].start) == (code, 1)
+    assert ("There were no records to delete." in err) == (code == 0)
