@@ -949,6 +949,17 @@ MOVING = (
         tests=(f"{FENCING_TESTS}::test_a_demotion_elects_again_after_a_failover_has_undone_its_election",),
     ),
     GuardBug(
+        name="refill-replaces-an-unverified-rate",
+        file="kcli/commands/reassign_partitions/refill.py",
+        old="for key in keys if rates[key] != rate}:",
+        new="for key in keys if False}:",
+        harm="the rate of a finished reassignment replaces a permanent rate",
+        tests=(
+            "tests/unit/kcli/reassignments/runs/test_refill_changes.py"
+            "::test_another_rate_is_refused_until_a_finished_reassignment_is_verified",
+        ),
+    ),
+    GuardBug(
         name="verify-ignores-the-journal",
         file="kcli/commands/reassign_partitions/plan_throttles.py",
         old="if keeps_used and (entries := ",
