@@ -8,6 +8,9 @@ from playwright.sync_api import JSHandle, Locator, expect
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.client.model.results import require
+from kcli.records.registry import AVRO, Schema
+from kcli.records.registry.client import RegistryClient
+from kcli.records.serialization.framing import prefix
 from tests.support.running.monitor_page import MonitorPage
 from tests.support.workloads.clients import create_topic, produce
 
@@ -104,6 +107,40 @@ def test_every_field_is_reached_by_tab_and_takes_keys(editor, cluster, admin, to
         editor.page.keyboard.press("Escape")
         expect(editor.dialog).to_have_count(0)
     use_every_field(editor, editor.main)
+
+
+def test_the_cause_of_a_row_of_dead_letters_is_reached_by_tab(editor, cluster, topic: str) -> None:
+    failure = {"__connect.errors.topic": "orders", "__connect.errors.exception.class.name": "Timeout"}
+    produce(cluster.bootstrap, topic, [b"letter"], headers=failure)
+    editor.go("dead-letters", name=topic)
+    editor.shows("Timeout")
+    editor.main.get_by_role("table").get_by_role("link", name="Records").press("Enter")
+    expect(editor.main.get_by_label("Cause")).to_be_visible()
+    use_every_field(editor, editor.main)
+
+
+def test_the_schema_menus_are_reached_by_tab(editor, cluster, topic: str) -> None:
+    if not cluster.has_registry:
+        pytest.skip("Apache Kafka has no schema registry")
+    schema_id = RegistryClient(cluster.client_configs).register(f"{topic}-value", Schema(AVRO, '"long"'))
+    produce(cluster.bootstrap, topic, [prefix(schema_id) + b"\x02"])
+    editor.go("records", name=topic)
+    editor.main.locator(".records summary").press("Enter")
+    editor.press("Edit and produce")
+    expect(editor.dialog.get_by_label("Schema of the value")).to_be_visible()
+    tab_to_new_fields(editor, editor.dialog, editor.page.evaluate_handle("new Set()"))
+
+
+def test_the_reset_of_a_broker_config_is_reached_by_tab(editor) -> None:
+    editor.go("broker", name=1)
+    editor.fill({"Filter configs": "log.cleaner.backoff.ms"})
+    expect(editor.section("Log directories")).to_contain_text("node-1")
+    editor.change("Change log.cleaner.backoff.ms", {"New value": "7s", "this broker": True})
+    editor.main.get_by_role("button", name="Reset log.cleaner.backoff.ms").press("Enter")
+    expect(editor.dialog).to_be_visible()
+    use_every_field(editor, editor.dialog)
+    editor.page.keyboard.press("Escape")
+    editor.undo_last("log.cleaner.backoff.ms")
 
 
 def test_a_query_can_be_pasted_and_run_by_keys(editor) -> None:
