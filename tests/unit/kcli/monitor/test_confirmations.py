@@ -14,6 +14,7 @@ from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
+from kcli.text import shell_commands
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script
 from tests.support.waiting import until
@@ -43,9 +44,18 @@ def port():
 
 
 @pytest.fixture
-def commands(script, port, tmp_path):
-    cluster = MonitoredCluster("x", Connection((("127.0.0.1", port),), {}), (), lambda _: script.world)
-    poll_loop = PollLoop(script.world, str(tmp_path), 10, doctor_loop=DoctorLoop(cluster.take_snapshot))
+def cluster(script, port):
+    return MonitoredCluster("x", Connection((("127.0.0.1", port),), {}), (), lambda _: script.world)
+
+
+@pytest.fixture
+def doctor_loop(cluster):
+    return DoctorLoop(cluster.take_snapshot)
+
+
+@pytest.fixture
+def commands(script, cluster, doctor_loop, tmp_path):
+    poll_loop = PollLoop(script.world, str(tmp_path), 10, doctor_loop=doctor_loop)
     poll_loop.run_once()
     return Endpoints(poll_loop, cluster, AuditLog(str(tmp_path))).commands
 
@@ -69,6 +79,16 @@ def refusal(commands, change):
 @pytest.mark.parametrize("level", ["read-only", "protected"])
 def test_a_context_is_marked_after_the_preview(commands, port, form, level):
     change = preview(commands, FORMS[form])
+    contexts.save(contexts.Contexts(None, {"prod": {"bootstrap-server": f"127.0.0.1:{port}", "protection": level}}))
+    assert f"The cluster of context 'prod' is {level}" in refusal(commands, change)
+
+
+@pytest.mark.parametrize("level", ["read-only", "protected"])
+def test_a_context_is_marked_after_the_preview_of_a_fix(commands, script, doctor_loop, port, level):
+    script("broker 2\ntopic c 2:12:12")
+    doctor_loop.run_once()
+    (words,) = [words for finding in doctor_loop.result.findings if finding.fixable for words in finding.commands]
+    change = preview(commands, {"form": "fix", "line": shell_commands.line(words, ())})
     contexts.save(contexts.Contexts(None, {"prod": {"bootstrap-server": f"127.0.0.1:{port}", "protection": level}}))
     assert f"The cluster of context 'prod' is {level}" in refusal(commands, change)
 
