@@ -54,15 +54,15 @@ def forecast(
     before = configs = throttle_claims.with_hidden_rates(before, claims)
     for changes in earlier_changes:
         configs = with_changes(configs, changes)
-    kept = set[ConfigKey]()
+    still_used = set[ConfigKey]()
     for release in releases:
         changes, remaining = throttle_claims.release_claims(
             release.claims, release.partitions, configs, moves=moves, others=others, is_late=release.is_late
         )
         configs = with_changes(configs, changes)
-        kept.update(remaining)
+        still_used.update(remaining)
     changed = [key for key in claims.keys() & before.keys() if not _is_same(before[key], configs[key])]
-    return Forecast(throttle_claims.places(changed), throttle_claims.places([*filter(configs.get, kept)]))
+    return Forecast(throttle_claims.places(changed), throttle_claims.places([*filter(configs.get, still_used)]))
 
 
 def _is_same(value: str | None, other: str | None) -> bool:
