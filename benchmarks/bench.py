@@ -28,32 +28,30 @@ class Unavailable(Exception):
 
 
 class Table(StrEnum):
-    """A table of docs/performance.md: what its rows measure, and the titles of its two sides."""
+    """A table of docs/performance.md, with the titles of its two sides."""
 
-    subject: str
     columns: tuple[str, ...]
 
-    def __new__(cls, name: str, subject: str, *columns: str) -> "Table":
+    def __new__(cls, name: str, *columns: str) -> "Table":
         table = str.__new__(cls, name)
         table._value_ = name
-        table.subject = subject
         table.columns = columns
         return table
 
-    TOOLS = "tools", "Tools, with the same broker", "kcli", "Apache Kafka"
-    KCAT = "kcat", "Tools and kcat, with the same broker", "kcli", "kcat"
-    PERF_TESTS = "perf_tests", "Performance tests, with the same broker", "kcli", "Apache Kafka"
-    TOOL_CPU = "tool_cpu", "Tool CPU time per record", "kcli", "Apache Kafka"
-    BROKER = "broker", "Brokers, with the same client", "kcli", "Apache Kafka"
-    BROKER_CPU = "broker_cpu", "Broker CPU time per producer flush", "kcli", "Apache Kafka"
-    THREE_BROKERS = "three_brokers", "Three brokers", "kcli", "Apache Kafka"
-    WIDE_TOPIC = "wide_topic", "Tool CPU time on a wide topic", "kcli", "kcat"
-    SEARCH = "search", "CPU time of a search", "kcli", "kcat and grep"
-    TYPED_RECORDS = "typed_records", "CPU time of producing with a schema", "kcli", "confluent-kafka"
-    COPY = "copy", "CPU time of a copy", "kcli", "two kcat processes"
-    LIBRDKAFKA = "librdkafka", "Tools and librdkafka, with the same broker", "kcli", "librdkafka"
-    SQL = "sql", "SQL on a topic, and DuckDB on a file", "kcli sql", "DuckDB"
-    PLANNER = "planner", "The reassignment planner"
+    TOOLS = "tools", "kcli", "Apache Kafka"
+    KCAT = "kcat", "kcli", "kcat"
+    PERF_TESTS = "perf_tests", "kcli", "Apache Kafka"
+    TOOL_CPU = "tool_cpu", "kcli", "Apache Kafka"
+    BROKER = "broker", "kcli", "Apache Kafka"
+    BROKER_CPU = "broker_cpu", "kcli", "Apache Kafka"
+    THREE_BROKERS = "three_brokers", "kcli", "Apache Kafka"
+    WIDE_TOPIC = "wide_topic", "kcli", "kcat"
+    SEARCH = "search", "kcli", "kcat and grep"
+    TYPED_RECORDS = "typed_records", "kcli", "confluent-kafka"
+    COPY = "copy", "kcli", "two kcat processes"
+    LIBRDKAFKA = "librdkafka", "kcli", "librdkafka"
+    SQL = "sql", "kcli sql", "DuckDB"
+    PLANNER = "planner"
 
 
 class Row(NamedTuple):
@@ -61,7 +59,6 @@ class Row(NamedTuple):
 
     more_is_better  it is a throughput, and not a time or a size
     table           where docs/performance.md shows it
-    headline        its label in the README, if it is shown there
     """
 
     what: str
@@ -70,7 +67,6 @@ class Row(NamedTuple):
     more_is_better: bool = False
     note: str = ""
     table: Table | None = None
-    headline: str = ""
 
     @property
     def ratio(self) -> float:

@@ -16,25 +16,19 @@ PARTITIONS = 3
 def commands(bench: Bench) -> Iterator[Row]:
     bootstrap = bench.ours.bootstrap
 
-    def compare(line: str, *further_args: str, topics: str = "1 topic", is_headline: bool = False) -> Row:
+    def compare(line: str, *further_args: str, topics: str = "1 topic") -> Row:
         args = (*line.split(), *further_args, "--bootstrap-server", bootstrap)
         figures = in_turn(
             bench.rounds, partial(run_time_s, tools.ours(*args)), partial(run_time_s, tools.theirs(*args))
         )
-        what = f"Run time of `{line}`"
-        return Row(f"{what}, {topics}", "s", figures, table=Table.TOOLS, headline=what if is_headline else "")
+        return Row(f"Run time of `{line}`, {topics}", "s", figures, table=Table.TOOLS)
 
     topics_file = bench.directory / "topics.json"
     topics_file.write_text(
         json.dumps({"version": 1, "topics": [{"topic": create_topic(bootstrap, partitions=PARTITIONS)}]})
     )
-    yield compare("topics --describe", is_headline=True)
-    yield compare(
-        "reassign-partitions --generate",
-        f"--topics-to-move-json-file={topics_file}",
-        "--broker-list=0",
-        is_headline=True,
-    )
+    yield compare("topics --describe")
+    yield compare("reassign-partitions --generate", f"--topics-to-move-json-file={topics_file}", "--broker-list=0")
     yield compare("leader-election", "--election-type=preferred", "--all-topic-partitions")
 
     count = max(2, round(MANY_TOPICS * bench.scale))

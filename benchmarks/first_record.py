@@ -39,7 +39,7 @@ def first_record(bench: Bench) -> Iterator[Row]:
 
     figures = in_turn(bench.rounds, ours, theirs)
     label = "Time from an empty directory to the first consumed record"
-    yield Row(label, "s", figures, table=Table.BROKER, headline=label)
+    yield Row(label, "s", figures, table=Table.BROKER)
 
 
 def _write_and_read(bootstrap: str) -> None:

@@ -52,8 +52,6 @@ def produce_to_new_topic(
     return tools.with_backlog(result, records)
 
 
-def throughput_row(
-    what: str, table: Table, ours: Sequence[Measurement], theirs: Sequence[Measurement], headline: str = ""
-) -> Row:
+def throughput_row(what: str, table: Table, ours: Sequence[Measurement], theirs: Sequence[Measurement]) -> Row:
     figures = figures_of((ours, theirs), lambda run: run.mb_per_s)
-    return Row(what, "MB/s", figures, more_is_better=True, table=table, headline=headline)
+    return Row(what, "MB/s", figures, more_is_better=True, table=table)

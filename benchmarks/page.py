@@ -1,4 +1,4 @@
-"""python -m benchmarks.page: run the benchmarks of docs/performance.md, and write its tables and those of the README.
+"""python -m benchmarks.page: run the benchmarks of docs/performance.md, and write its tables.
 
 results.json has the published rows of each part, with the run that measured them. A part replaces its rows when it has
 finished, so one that fails, or that `--only` leaves out, keeps those of its earlier run.
@@ -22,7 +22,7 @@ from benchmarks.tables import Line, PartResult, Results, Run
 from tests.support import ROOT
 from tests.support.apache_kafka import kafka
 
-PAGES = ("docs/performance.md", "README.md")
+PAGE = ROOT / "docs" / "performance.md"
 RESULTS = ROOT / "benchmarks" / "results.json"
 
 
@@ -51,7 +51,7 @@ def main() -> int:
         else:
             results[name] = PartResult(run, lines)
             publish(results)
-            say(f"{name} took {monotonic() - started_s:.0f} s. Wrote {' and '.join(PAGES)}.")
+            say(f"{name} took {monotonic() - started_s:.0f} s. Wrote {PAGE.relative_to(ROOT)}.")
     if missing:
         only = " ".join(f"--only {name}" for name in missing)
         say(f'Not measured: {", ".join(missing)}. To try again: make bench-page BENCH="{only}"')
@@ -64,9 +64,7 @@ def published_results() -> Results:
 
 def publish(results: Results) -> None:
     RESULTS.write_text(tables.to_json(results))
-    for page in PAGES:
-        path = ROOT / page
-        path.write_text(tables.fill(path.read_text(), tables.blocks(results)))
+    PAGE.write_text(tables.fill(PAGE.read_text(), tables.blocks(results)))
 
 
 def _software(part_names: Iterable[str]) -> str:

@@ -37,7 +37,6 @@ class Part(NamedTuple):
     needs_kafka: bool = True
 
 
-# The parts of the README's table come first, so that an interrupted run has them.
 PARTS = {
     "commands": Part(commands.commands),
     "throughput": Part(throughput.throughput, rounds=5),

@@ -8,11 +8,8 @@ from typing import NamedTuple, Self
 
 from benchmarks.bench import Row, Table
 
-# A generated block begins with a comment that gives its name. The README has only one block, named "begin".
+# A generated block begins with a comment that gives its name.
 BLOCK = re.compile(r"(<!-- bench-page: (?!end )(\w+) -->\n).*?(<!-- bench-page: end -->)", re.DOTALL)
-HEADLINES = "begin"
-KAFKA = "Apache Kafka"
-CPU_TABLES = (Table.BROKER_CPU, Table.TOOL_CPU)
 
 
 class Run(NamedTuple):
@@ -34,7 +31,6 @@ class Line(NamedTuple):
     ratio: float | None = None
     spread: Sequence[float] = ()
     note: str = ""
-    headline: str = ""
 
     @classmethod
     def of(cls, row: Row) -> Self:
@@ -47,7 +43,6 @@ class Line(NamedTuple):
             ratio=_stored(row.ratio) if theirs else None,
             spread=[*map(_stored, row.spread)] if theirs and len(ours) > 1 else [],
             note=row.note,
-            headline=row.headline,
         )
 
     @property
@@ -97,10 +92,8 @@ def blocks(results: Results) -> dict[str, str]:
     parts = [part for part in results.values() if part]
     runs = [*dict.fromkeys(part.run for part in parts)]
     rows = [(str(number), *run[:-1], f"`{run.command}`") for number, run in enumerate(runs, 1)]
-    missing = [name for name, part in results.items() if part is None]
     return {table.value: _table(table, parts, runs) for table in Table} | {
-        "run": _markdown(("Run", "Date", "Machine", "Software", "Command"), rows),
-        HEADLINES: _headlines(parts) + (f"\n\nNot measured yet: {', '.join(missing)}." if missing else ""),
+        "run": _markdown(("Run", "Date", "Machine", "Software", "Command"), rows)
     }
 
 
@@ -117,39 +110,16 @@ def _table(table: Table, parts: Sequence[PartResult], runs: Sequence[Run]) -> st
             ("Cluster", "CPU time", "Plan"), ((line.what, *_figures(line), line.note) for _, line in measured)
         )
     elif table is Table.KCAT:  # the table of the tools already has the run time of topics --describe
-        cells = (_cells(line.what, line) for _, line in measured)
+        cells = (_cells(line) for _, line in measured)
         text = _markdown(("Benchmark", "kcat", "Ratio"), ((what, kcat, ratio) for what, _, kcat, ratio in cells))
     else:
-        text = _markdown(("Benchmark", *table.columns, "Ratio"), (_cells(line.what, line) for _, line in measured))
+        text = _markdown(("Benchmark", *table.columns, "Ratio"), (_cells(line) for _, line in measured))
     numbers = dict.fromkeys(f"run {runs.index(run) + 1}" for run, _ in measured)
     return f"{text}\n\nFrom {' and '.join(numbers)}." if len(runs) > 1 else text
 
 
-def _headlines(parts: Sequence[PartResult]) -> str:
-    """Render the headline rows, and the row of each CPU table in which kcli is furthest behind."""
-    shown = []
-    for table in Table:
-        measured = _lines_of(table, parts)
-        shown += [(run, line.headline, line) for run, line in measured if line.headline]
-        if table in CPU_TABLES and (behind := [(run, line) for run, line in measured if line.is_behind]):
-            run, worst = min(behind, key=lambda entry: entry[1].ratio)
-            shown.append((run, f"{table.subject}: {worst.what}", worst))
-    titles = ("Benchmark", "kcli", f"{KAFKA}, or as stated", "Ratio (above 1: kcli is better)")
-    markdown = _markdown(titles, (_headline_cells(label, line) for _, label, line in shown))
-    runs = dict.fromkeys(run for run, _, _ in shown)
-    source = f"The rows are from {len(runs)} runs. " if len(runs) > 1 else ""
-    return f"{markdown}\n\n{source}Machine: {'; or '.join(dict.fromkeys(run.machine for run in runs))}."
-
-
-def _headline_cells(label: str, line: Line) -> list[str]:
-    """The cells of a row of the README. A figure that is not Apache Kafka's says whose it is."""
-    what, ours, theirs, ratio = _cells(label, line)
-    _, other = Table(line.table).columns
-    return [what, ours, theirs if other == KAFKA else f"{other}: {theirs}", ratio]
-
-
-def _cells(label: str, line: Line) -> list[str]:
-    cells = [f"{label} ({line.note})" if line.note else label, *_figures(line)]
+def _cells(line: Line) -> list[str]:
+    cells = [f"{line.what} ({line.note})" if line.note else line.what, *_figures(line)]
     if line.ratio is None:
         return [*cells, "-", "-"]
     ratio = f"**{_number(line.ratio)}x**" if line.is_behind else f"{_number(line.ratio)}x"

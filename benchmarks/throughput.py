@@ -32,7 +32,7 @@ def throughput(bench: Bench) -> Iterator[Row]:
     yield _latency(bench, warm_jvm)
     what = "Memory of a broker after the throughput tests"
     figures = [resident_mb(bench.ours.pid)], [resident_mb(bench.theirs.pid)]
-    yield Row(what, "MB", figures, table=Table.BROKER, headline=what)
+    yield Row(what, "MB", figures, table=Table.BROKER)
 
 
 def _produce(bench: Bench, warm_jvm: WarmTools) -> Iterator[Row]:
@@ -46,14 +46,10 @@ def _produce(bench: Bench, warm_jvm: WarmTools) -> Iterator[Row]:
     in_turn(WARM_UPS, sides["our broker"], sides["Kafka"])
     runs = in_turns(bench.rounds, sides, written=records * RECORD_BYTES)
     what = "Throughput of `producer-perf-test`; Kafka's in a warm JVM"
-    yield throughput_row(what, Table.PERF_TESTS, runs["our tool"], runs["Kafka"], headline=what)
+    yield throughput_row(what, Table.PERF_TESTS, runs["our tool"], runs["Kafka"])
     yield throughput_row(what.replace("warm", "new"), Table.PERF_TESTS, runs["our tool"], runs["new JVM"])
     yield throughput_row(
-        "Producer throughput, 1 partition, 1 KB records",
-        Table.BROKER,
-        runs["our broker"],
-        runs["Kafka"],
-        headline="Throughput of 1 broker under Kafka's producer: 1 partition, 1 KB records",
+        "Producer throughput, 1 partition, 1 KB records", Table.BROKER, runs["our broker"], runs["Kafka"]
     )
 
 

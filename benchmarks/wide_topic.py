@@ -39,18 +39,17 @@ def consoles(bench: Bench) -> Iterator[Row]:
     def piped(command: Sequence[str]) -> list[str]:
         return ["sh", "-c", f"cat {shlex.quote(str(lines))} | {shlex.join(command)}"]
 
-    def consuming(what: str, our_line: str, kcat_line: str, count: int, headline: str = "") -> Row:
+    def consuming(what: str, our_line: str, kcat_line: str, count: int) -> Row:
         ours = partial(_consume, kcli_command(f"consume {CONSUMED_TOPIC} {our_line}"), count)
         theirs = partial(_consume, kcat_command(f"-e {kcat_line} {CONSUMED_TOPIC}"), count)
-        return Row(what, "s", in_turn(bench.rounds, ours, theirs), table=Table.WIDE_TOPIC, headline=headline)
+        return Row(what, "s", in_turn(bench.rounds, ours, theirs), table=Table.WIDE_TOPIC)
 
     metadata, _ = output(kcat_command(f"-L -t {CONSUMED_TOPIC}"))
     assert len(set(re.findall(r"leader (\d+)", metadata))) == brokers, "not every broker leads a partition"
     # Each partition gets one batch, however fast the machine is.
     output(piped(kcli_command(f"produce {CONSUMED_TOPIC} -K: -X linger.ms=60000")))
     yield consuming("`consume --last 1`", "--last 1", "-C -o -1 -t", partitions)
-    headline = f"CPU time of `consume`: {records:,} records in {partitions:,} partitions on {brokers} mock brokers"
-    yield consuming("`consume` to the end", "--until latest", "-C -o beginning -t", records, headline)
+    yield consuming("`consume` to the end", "--until latest", "-C -o beginning -t", records)
     yield consuming(
         "`consume` to the end in a new group",
         "-g GROUP --from-beginning --until latest",

@@ -1,11 +1,10 @@
 """The tables that `make bench-page` writes from the results of its runs."""
 
 from benchmarks.bench import Row, Table
-from benchmarks.page import PAGES, published_results
+from benchmarks.page import PAGE, published_results
 from benchmarks.tables import BLOCK, Line, PartResult, Results, Run, blocks, fill, from_json, to_json
-from tests.support import ROOT
 
-AHEAD = Row("produced", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, table=Table.BROKER, headline="Throughput")
+AHEAD = Row("produced", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, table=Table.BROKER)
 DETAIL = Row("memory", "MB", ([45], [900]), table=Table.BROKER)
 PLAIN = Row("no keys", "µs", ([50], [100]), table=Table.BROKER_CPU, note="not warm")
 KEYED = Row("12 partitions", "µs", ([250], [200]), table=Table.BROKER_CPU)
@@ -35,29 +34,13 @@ def test_a_lost_row_is_bold_and_a_note_follows_its_label() -> None:
     ]
 
 
-def test_readme_leads_with_the_tools_and_shows_the_worst_cpu_results() -> None:
-    assert blocks(run_with(steady=[AHEAD, DETAIL], cpu=[PLAIN, KEYED, SPREAD, TOOL]))["begin"].splitlines()[2:] == [
-        "| Tool CPU time per record: small batches | 8.0 µs | 2.0 µs | **0.25x** |",
-        "| Throughput | 1,300 MB/s | 600 MB/s | 2.2x (2.0 to 3.0) |",
-        "| Broker CPU time per producer flush: 100 partitions | 900 µs | 500 µs | **0.56x** (0.50 to 0.60) |",
-        "",
-        "Machine: 2 cores.",
-    ]
-
-
-def test_readme_says_whose_figure_it_shows_if_that_is_not_apache_kafka() -> None:
-    row = Row("to the end", "s", ([2.0], [1.0]), table=Table.WIDE_TOPIC, headline="A wide topic")
-    assert blocks(run_with(wide=[row]))["begin"].splitlines()[2] == "| A wide topic | 2.0 s | kcat: 1.0 s | **0.50x** |"
-
-
 def test_a_row_without_another_side_has_no_ratio() -> None:
     row = TOOL._replace(what="JSON input", figures=([8.0, 9.0, 7.0], ()))
     assert blocks(run_with(cpu=[row]))["tool_cpu"].splitlines()[2:] == ["| JSON input | 8.0 µs | - | - |"]
 
 
-def test_a_part_that_was_never_measured_is_listed() -> None:
-    texts = blocks(run_with(steady=[AHEAD]) | {"sql": None})
-    assert (texts["sql"], texts["begin"].splitlines()[-1]) == ("Not measured yet.", "Not measured yet: sql.")
+def test_a_table_that_was_never_measured_says_so() -> None:
+    assert blocks(run_with(steady=[AHEAD]) | {"sql": None})["sql"] == "Not measured yet."
 
 
 def test_rows_of_two_runs_say_which_run_and_machine_they_are_from() -> None:
@@ -67,17 +50,12 @@ def test_rows_of_two_runs_say_which_run_and_machine_they_are_from() -> None:
         "| 1 | 2026-01-02 | 2 cores | Python 3.11 | `make bench-page` |",
         '| 2 | 2026-02-03 | 8 cores | Python 3.12 | `make bench-page BENCH="--only cpu"` |',
     ]
-    assert [texts[name].splitlines()[-1] for name in ("broker", "broker_cpu", "begin")] == [
-        "From run 1.",
-        "From run 2.",
-        "The rows are from 2 runs. Machine: 2 cores; or 8 cores.",
-    ]
+    assert [texts[name].splitlines()[-1] for name in ("broker", "broker_cpu")] == ["From run 1.", "From run 2."]
 
 
-def test_pages_show_the_published_results() -> None:
-    for page in PAGES:
-        text = (ROOT / page).read_text()
-        assert fill(text, blocks(published_results())) == text
+def test_the_page_shows_the_published_results() -> None:
+    text = PAGE.read_text()
+    assert fill(text, blocks(published_results())) == text
 
 
 def test_only_the_generated_blocks_of_a_page_are_replaced() -> None:
@@ -85,6 +63,6 @@ def test_only_the_generated_blocks_of_a_page_are_replaced() -> None:
     assert fill(page.format("old\n"), {"sql": "new"}) == page.format("\nnew\n\n")
 
 
-def test_pages_have_a_marker_for_every_generated_block() -> None:
-    names = [block[2] for page in PAGES for block in BLOCK.finditer((ROOT / page).read_text())]
+def test_the_page_has_a_marker_for_every_generated_block() -> None:
+    names = [block[2] for block in BLOCK.finditer(PAGE.read_text())]
     assert sorted(names) == sorted(blocks(run_with()))
