@@ -95,3 +95,44 @@ def test_journal_entries_from_version_0_2_can_be_undone(tool: str, world: World,
     unchecked = "Without topic ids, kcli cannot check whether topic t was replaced after 20260102-030405.\n"
     assert run([tool, "undo"], world, tmp_path)[1:] == ("" if tool in ("acls", "features") else unchecked, 0)
     assert state(world) != before
+
+
+RATE, REPLICAS = "leader.replication.throttled.rate", "leader.replication.throttled.replicas"
+CLAIM = {"former": None, "previous": None, "borrowed": None}
+REFILL_ENTRY_OF_2_0 = {
+    **ENTRY,
+    "what": "throttle",
+    "topic_ids": {"orders": "AAAAAAAAAAAAAAAAAAAAAQ"},
+    "undoes": None,
+    "types": ["brokers"],
+    "names": ["2"],
+    "former": {f"broker/1/{RATE}": "7000", f"topic/orders/{REPLICAS}": None},
+    "new": {f"broker/1/{RATE}": "50000000", f"topic/orders/{REPLICAS}": "0:1"},
+    "refill_throttle": {
+        "brokers": [2],
+        "claims": [
+            CLAIM
+            | {
+                "kind": "broker",
+                "name": "1",
+                "config": RATE,
+                "value": "50000000",
+                "former": "7000",
+                "previous": "7000",
+            },
+            CLAIM | {"kind": "topic", "name": "orders", "config": REPLICAS, "value": "0:1"},
+        ],
+    },
+    "outcome": "done",
+}
+
+
+@pytest.mark.parametrize("line", ["configs undo", "reassign unthrottle --broker 2"])
+def test_a_refill_throttle_that_version_2_0_has_recorded_can_be_ended(line: str, tmp_path: Path) -> None:
+    script = Script(tmp_path)
+    script(f"broker 1 2\ntopic orders 1:12:12\nset 1 {RATE}=50000000\nset orders {REPLICAS}=0:1")
+    directory = tmp_path / "kcli-kafka/journal/configs"
+    directory.mkdir(parents=True)
+    (directory / "20260102-030405.json").write_text(json.dumps(REFILL_ENTRY_OF_2_0))
+    assert run(line.split(), script.world, tmp_path)[2] == 0
+    assert (script.world.configs["1"], script.world.configs["orders"]) == ({RATE: "7000"}, {})
