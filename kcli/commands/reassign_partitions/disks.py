@@ -8,7 +8,6 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, ReassignmentPlan, TargetReplicas
-from kcli.commands.reassign_partitions.placement.balance_scope import BalanceScope
 from kcli.commands.reassign_partitions.plan_input import moves_in_progress
 from kcli.commands.reassign_partitions.planning import (
     PlanOptions,
@@ -19,6 +18,7 @@ from kcli.commands.reassign_partitions.planning import (
 )
 from kcli.errors import Failure, UsageError
 from kcli.reassignments.model import ClusterLayout
+from kcli.reassignments.planner.balance_scope import BalanceScope
 from kcli.reassignments.planner.disks import DiskMove, balance_directories, drain_directories
 from kcli.reassignments.planner.effects import full_disk_warnings
 from kcli.reassignments.planner.obstacles import left_out_brokers

@@ -12,13 +12,13 @@ from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
 from kcli.command_line.conventions import Hint
 from kcli.command_line.suggestions import hint_text, suggest_command
 from kcli.commands.reassign_partitions import preflight
-from kcli.commands.reassign_partitions.placement import assignment
 from kcli.commands.reassign_partitions.plan_files import read_document, write_plan
 from kcli.commands.reassign_partitions.request import GenerateRequest
 from kcli.errors import Failure
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
+from kcli.reassignments.planner import kafka_placement
 from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.documents import parse_topics
 from kcli.reassignments.rules.partition_status import current_targets, replicas_by_partition
@@ -77,12 +77,12 @@ def _parse_selection(request: GenerateRequest) -> Selection:
     path = request.topics_to_move_json_file
     document = None if path is None else read_document(path, "topics-to-move", NOT_JSON)
     broker_list = request.broker_list if request.replicas is None else request.replicas
-    brokers = None if broker_list is None else assignment.parse_broker_list(broker_list)
+    brokers = None if broker_list is None else kafka_placement.parse_broker_list(broker_list)
     topics = tuple(name for names in request.topic for name in names.split(",")) or None
     if document is not None and not (topics := parse_topics(document)):
         print_message(f"{path} lists no topics. {TOPICS_EXAMPLE}")
     seed = random.randrange(SEEDS) if request.seed is None else request.seed
-    return Selection(topics, assignment.parse_partitions(request.partition), brokers, seed)
+    return Selection(topics, kafka_placement.parse_partitions(request.partition), brokers, seed)
 
 
 def _read_topics(admin: Admin, selection: Selection) -> list[Topic]:
@@ -91,7 +91,7 @@ def _read_topics(admin: Admin, selection: Selection) -> list[Topic]:
     else:
         topics = queries.describe_topics(admin, selection.topics)
     require_replicas(topics, "kcli cannot plan a reassignment")
-    return [assignment.with_partitions(topic, selection.partitions) for topic in topics]
+    return [kafka_placement.with_partitions(topic, selection.partitions) for topic in topics]
 
 
 def _observe(admin: Admin, cluster: Cluster, topics: Collection[Topic], selection: Selection) -> Observation:
@@ -107,17 +107,19 @@ def _propose(
 ) -> tuple[TargetReplicas, ...]:
     alive = observed.controller.alive
     if request.replicas is not None:
-        return assignment.assign(topics, selection.brokers or (), alive)
+        return kafka_placement.assign(topics, selection.brokers or (), alive)
     selected = {*(selection.brokers or alive)}
     # Kafka's tool proposes cordoned brokers, although the controller rejects them.
     cordoned = selected.intersection(observed.controller.cordoned if request.respects_cordons else ())
     for broker in sorted(selected.difference(alive) | cordoned):
         reason = "cordoned" if broker in cordoned else "not in the cluster, or not alive"
         print_message(f"Broker {broker} is not used: it is {reason}.")
-    brokers = assignment.usable_brokers(cluster.brokers, selected - cordoned, rack_aware=not request.disable_rack_aware)
+    brokers = kafka_placement.usable_brokers(
+        cluster.brokers, selected - cordoned, rack_aware=not request.disable_rack_aware
+    )
     factors = {tp: len(observed.replicas(tp)) for tp in observed.partitions} if request.keeps_replica_counts else None
     try:
-        return tuple(sorted(assignment.propose(topics, brokers, random.Random(selection.seed).randrange, factors)))
+        return tuple(sorted(kafka_placement.propose(topics, brokers, random.Random(selection.seed).randrange, factors)))
     except Failure as failure:  # Kafka's message speaks of the selected brokers as if there were no others
         if others := {*alive}.difference(selected, observed.controller.cordoned):
             failure.advice = f"Only the brokers that you list are used. The cluster also has {brokers_text(others)}."

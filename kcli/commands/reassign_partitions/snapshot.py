@@ -4,10 +4,10 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
-from kcli.commands.reassign_partitions.placement.snapshots import snapshot_document, snapshot_text
 from kcli.commands.reassign_partitions.plan_input import moves_in_progress, query_cluster
 from kcli.commands.reassign_partitions.planning import window_option
 from kcli.reassignments.planner.obstacles import unknown_weights
+from kcli.reassignments.planner.snapshots import snapshot_document, snapshot_text
 from kcli.reassignments.rules.broker_health import problem_sentences
 from kcli.report import Report
 

@@ -13,11 +13,10 @@ import pytest
 from kcli.client.model import Broker, Partition, Topic, TopicPartition
 from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.commands.leader_election import plan as elections
-from kcli.commands.reassign_partitions.placement import assignment, equal_counts
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout
-from kcli.reassignments.planner import replica_placement
+from kcli.reassignments.planner import equal_counts, kafka_placement, replica_placement
 from kcli.reassignments.planner.effects import estimate_effects
 from kcli.reassignments.rules.documents import reject_duplicates
 from kcli.reassignments.rules.partition_status import current_targets
@@ -86,7 +85,9 @@ def executed(layout: ReplicaLayout) -> object:
         equal_counts.balance,
         previewed,
         executed,
-        lambda layout: assignment.propose(described(layout), [*layout.brokers.values()], random.Random(1).randrange),
+        lambda layout: kafka_placement.propose(
+            described(layout), [*layout.brokers.values()], random.Random(1).randrange
+        ),
         lambda layout: elections.preview("PREFERRED", described(layout), tuple(layout.partitions), BROKERS),
     ],
     ids=["drain", "set-rf", "place", "balance", "preview", "execute", "generate", "elect"],

@@ -8,9 +8,9 @@ import pytest
 
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
-from kcli.commands.reassign_partitions.placement import equal_counts
 from kcli.errors import Failure
 from kcli.reassignments.model import Disk, PlacementRule, Release, ReplicaLayout
+from kcli.reassignments.planner import equal_counts
 from kcli.reassignments.planner.balancing import balance, copied_bytes
 from kcli.reassignments.planner.balancing.skew import measure_skew
 from kcli.reassignments.planner.replica_placement import apply_rules, drain, set_replication_factor, with_rules

@@ -8,9 +8,9 @@ from hypothesis import assume, example, given, settings
 from hypothesis import strategies as st
 
 from kcli.client.model import Broker, TopicPartition
-from kcli.commands.reassign_partitions.placement.equal_counts import balance, balance_leaders
 from kcli.errors import Failure
 from kcli.reassignments.model import PlacementRule, ReplicaLayout, Replicas
+from kcli.reassignments.planner.equal_counts import balance, balance_leaders
 from kcli.reassignments.planner.replica_placement import BrokerLoads, apply_rules, drain, set_replication_factor
 from tests.support.sample_data.replica_layouts import text
 from tests.support.thorough import tries

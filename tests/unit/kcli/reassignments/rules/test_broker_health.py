@@ -4,10 +4,10 @@ import pytest
 
 from kcli.client.model import Broker, Partition, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
-from kcli.commands.reassign_partitions.placement import equal_counts, snapshots
 from kcli.errors import Failure
 from kcli.reassignments.layout import build_layout
 from kcli.reassignments.model import BrokerProblem, ClusterLayout, Disk
+from kcli.reassignments.planner import equal_counts, snapshots
 from kcli.reassignments.planner.balancing import balance, copied_bytes
 from kcli.reassignments.planner.effects import disk_limit_warnings, estimate_effects
 from kcli.reassignments.planner.obstacles import left_out_brokers

@@ -10,8 +10,8 @@ from hypothesis import strategies as st
 
 from kcli.client.model import Broker, Partition, Topic
 from kcli.client.model.moves import TargetReplicas
-from kcli.commands.reassign_partitions.placement import assignment
 from kcli.errors import Failure
+from kcli.reassignments.planner import kafka_placement
 
 MASK = (1 << 48) - 1
 
@@ -55,7 +55,7 @@ def brokers(text: str) -> list[Broker]:
 def test_replica_placement_equals_kafkas_striped_replica_placer(
     seed: int, factor: int, cluster: str, placed: str
 ) -> None:
-    placements = assignment.place(brokers(cluster), [factor] * len(placed.split()), java_random(seed))
+    placements = kafka_placement.place(brokers(cluster), [factor] * len(placed.split()), java_random(seed))
     assert " ".join("".join(map(str, replica_list)) for replica_list in placements) == placed
 
 
@@ -72,7 +72,7 @@ def test_every_partition_has_its_replication_factor_and_is_spread_over_racks(
         Broker(10 * rack + at, "host", 9092, f"rack{rack}") for rack, size in enumerate(racks) for at in range(size)
     ]
     factor = data.draw(st.integers(1, len(cluster)))
-    placements = assignment.place(cluster, [factor] * partitions, random.Random(seed).randrange)
+    placements = kafka_placement.place(cluster, [factor] * partitions, random.Random(seed).randrange)
     assert [len(replica_list) for replica_list in placements] == [factor] * partitions
     for replica_list in placements:
         assert len({*replica_list}) == factor
@@ -88,7 +88,7 @@ def test_replicas_are_spread_evenly_when_the_broker_count_divides_the_partition_
     factor = data.draw(st.integers(1, size))
     one_rack = data.draw(st.booleans())
     cluster = [Broker(broker_id, "host", 9092, None if one_rack else f"rack{broker_id}") for broker_id in range(size)]
-    placements = assignment.place(cluster, [factor] * rounds * size, random.Random(seed).randrange)
+    placements = kafka_placement.place(cluster, [factor] * rounds * size, random.Random(seed).randrange)
     leaders, replicas = (
         Counter(replica_list[0] for replica_list in placements),
         Counter(broker for replica_list in placements for broker in replica_list),
@@ -100,7 +100,7 @@ def test_replicas_are_spread_evenly_when_the_broker_count_divides_the_partition_
 @given(seed=st.integers(0, 2**32), size=st.integers(1, 8), partitions=st.integers(1, 8))
 def test_the_numbers_of_leaders_differ_by_one_at_most(seed: int, size: int, partitions: int) -> None:
     cluster = [Broker(broker_id, "host", 9092) for broker_id in range(size)]
-    placements = assignment.place(cluster, [1] * min(partitions, size), random.Random(seed).randrange)
+    placements = kafka_placement.place(cluster, [1] * min(partitions, size), random.Random(seed).randrange)
     counted = Counter(replica_list[0] for replica_list in placements)
     assert max(counted.values()) - min(counted[broker.id] for broker in cluster) <= 1
 
@@ -108,7 +108,7 @@ def test_the_numbers_of_leaders_differ_by_one_at_most(seed: int, size: int, part
 def test_the_same_seed_gives_the_same_plan() -> None:
     partitions = (Partition(0, 1, (1, 2), (1, 2)), Partition(1, 2, (2, 1), (2, 1)))
     topics = [Topic("b", "", partitions), Topic("a", "", partitions[:1])]
-    first, second = (assignment.propose(topics, brokers("1:,2:,3:"), random.Random(5).randrange) for _ in range(2))
+    first, second = (kafka_placement.propose(topics, brokers("1:,2:,3:"), random.Random(5).randrange) for _ in range(2))
     assert first == second
     assert [(target.topic, target.partition, target.log_dirs) for target in first] == [
         ("a", 0, ("any", "any")),
@@ -120,17 +120,17 @@ def test_the_same_seed_gives_the_same_plan() -> None:
 
 def test_placement_with_too_few_brokers_is_rejected() -> None:
     with pytest.raises(Failure, match="All brokers are currently fenced"):
-        assignment.place([], [1], random.Random(0).randrange)
+        kafka_placement.place([], [1], random.Random(0).randrange)
     with pytest.raises(Failure, match="factor of 2 cannot be reached because only 1 broker"):
-        assignment.place(brokers("1:"), [1, 2], random.Random(0).randrange)
+        kafka_placement.place(brokers("1:"), [1, 2], random.Random(0).randrange)
 
 
 def test_rack_aware_placement_requires_racks_on_all_brokers_or_none() -> None:
     mixed = brokers("1:a,2:")
     with pytest.raises(Failure, match="Not all brokers have rack information"):
-        assignment.usable_brokers(mixed, None, rack_aware=True)
-    assert assignment.usable_brokers(mixed, {2}, rack_aware=True) == (mixed[1],)
-    assert [broker.rack for broker in assignment.usable_brokers(mixed, None, rack_aware=False)] == [None, None]
+        kafka_placement.usable_brokers(mixed, None, rack_aware=True)
+    assert kafka_placement.usable_brokers(mixed, {2}, rack_aware=True) == (mixed[1],)
+    assert [broker.rack for broker in kafka_placement.usable_brokers(mixed, None, rack_aware=False)] == [None, None]
 
 
 @pytest.mark.parametrize(
@@ -140,17 +140,17 @@ def test_rack_aware_placement_requires_racks_on_all_brokers_or_none() -> None:
 )  # fmt: skip
 def test_invalid_broker_list_is_rejected_with_kafkas_message(text: str, message: str) -> None:
     with pytest.raises(Failure) as rejected:
-        assignment.parse_broker_list(text)
+        kafka_placement.parse_broker_list(text)
     assert rejected.value.message == message
 
 
 def test_a_broker_list_may_end_with_a_comma() -> None:
-    assert assignment.parse_broker_list("2,0,1,") == (2, 0, 1)
+    assert kafka_placement.parse_broker_list("2,0,1,") == (2, 0, 1)
 
 
 def test_even_two_brokers_are_shuffled_after_a_round() -> None:
-    assert assignment.place(brokers("0:,1:"), [1] * 4, random_below=lambda _: 0) == [(0,), (1,), (1,), (0,)]
+    assert kafka_placement.place(brokers("0:,1:"), [1] * 4, random_below=lambda _: 0) == [(0,), (1,), (1,), (0,)]
 
 
 def test_broker_ids_may_have_a_sign_as_in_java() -> None:
-    assert assignment.parse_broker_list("+1,-2,") == (1, -2)
+    assert kafka_placement.parse_broker_list("+1,-2,") == (1, -2)

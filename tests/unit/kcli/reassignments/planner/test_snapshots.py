@@ -7,11 +7,11 @@ import pytest
 
 from kcli.client.model import Broker, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
-from kcli.commands.reassign_partitions.placement import snapshots
 from kcli.commands.reassign_partitions.plan_input import read_snapshot
 from kcli.errors import ConfigurationError
 from kcli.files import documents
 from kcli.reassignments.model import BrokerProblem, ClusterLayout, Disk, Policy, ReplicaLayout
+from kcli.reassignments.planner import snapshots
 
 ORDERS, LOST = TopicPartition("orders", 0), TopicPartition("lost", 0)
 STORED = (StoredReplica(*ORDERS, 500, 0, False),)

@@ -3,8 +3,8 @@
 import pytest
 
 from kcli.client.model import Broker, TopicPartition
-from kcli.commands.reassign_partitions.placement.equal_counts import balance, balance_leaders
 from kcli.reassignments.model import ReplicaLayout, TopicRule
+from kcli.reassignments.planner.equal_counts import balance, balance_leaders
 
 
 def layout_of(brokers, **topics):

@@ -1,1 +1,0 @@
-"""Where `kcli reassign` places replicas for --generate and balance, as pure functions."""
