@@ -2,8 +2,8 @@
 
 import pytest
 
+from kcli.commands.reassign_partitions.unthrottle import unthrottle_cluster
 from kcli.errors import BrokerError
-from kcli.reassignments.runs.throttles import unthrottle_cluster
 from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
 from tests.campaigns.reassignments.layouts import MB

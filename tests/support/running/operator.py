@@ -11,8 +11,9 @@ from unittest import mock
 import click
 
 from kcli.commands.reassign_partitions.rollback import plan_rollback
+from kcli.commands.reassign_partitions.unthrottle import unthrottle_leftovers
 from kcli.errors import Failure
-from kcli.reassignments.runs import journal, stopping, throttles
+from kcli.reassignments.runs import journal, stopping
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import Job
 from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
@@ -97,7 +98,7 @@ class Operator:
 
     def clear_leftovers(self):
         with self.machine():
-            return throttles.unthrottle_leftovers(self.admin, dry_run=False)
+            return unthrottle_leftovers(self.admin, dry_run=False)
 
     def _end(self, cause):
         job = self.job

@@ -1,4 +1,4 @@
-"""The planning logic of kcli reassign drain, set-rf, balance and place. `planning.py` does the rest."""
+"""kcli reassign balance: even out the load of brokers, or of their log directories."""
 
 from collections.abc import Iterator
 from typing import NamedTuple
@@ -7,40 +7,22 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
-from kcli.client.model.moves import ALL_LOG_DIRS, Cordons
 from kcli.command_line import options
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions import disks
-from kcli.commands.reassign_partitions.end_maintenance import end_drains
 from kcli.commands.reassign_partitions.plan_input import wait_for_other_moves
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.errors import UsageError
-from kcli.printing import print_message
 from kcli.reassignments.model import TOLERANCE, Moves, ReplicaLayout
 from kcli.reassignments.planner import balancing, equal_counts, obstacles, replica_placement
 from kcli.reassignments.planner.balance_scope import BalanceScope
 from kcli.reassignments.planner.comparison import Comparison
-from kcli.reassignments.runs import journal
 from kcli.reassignments.runs.options import number_callback
 from kcli.report import Report
 from kcli.text.quantities import parse_rate, parse_share
 
 MIN_TOLERANCE = 0.01
-DRAIN_ADVICE = "Specify a broker as 2, or one of its log directories as 2:/disk1."
-DRAIN_EXAMPLES = """
-    kcli reassign drain 3
-    kcli reassign drain 3 4 --plan-file plan.json
-    kcli reassign drain 2 --to 5
-    kcli reassign drain 2:/disk1
-    kcli reassign drain 3 --execute --throttle 50MB
-    kcli reassign drain 3 --end --execute
-"""
-SET_RF_EXAMPLES = """
-    kcli reassign set-rf orders 3
-    kcli reassign set-rf --topic 'orders.*' 3 --plan-file plan.json
-    kcli reassign set-rf --topic orders 2 --yes
-"""
-BALANCE_EXAMPLES = """
+EXAMPLES = """
     kcli reassign balance
     kcli reassign balance --leaders-only --execute
     kcli reassign balance --to 54,55
@@ -52,127 +34,6 @@ BALANCE_EXAMPLES = """
     kcli reassign balance --topic 'orders.*' --plan-file plan.json
     kcli reassign balance --snapshot cluster.json --add-brokers 3
 """
-PLACE_EXAMPLES = """
-    kcli reassign place --rules rules.json
-    kcli reassign place --rules rules.json --plan-file plan.json
-    {"version": 1, "rules": [{"topics": "orders.*", "brokers": [1, 2, 3], "replication_factor": 3}]}
-    {"version": 1, "rules": [{"topics": "audit", "racks": ["a", "b"], "leaders": [2, 1]}]}
-"""
-
-
-def _parse_places(context: click.Context, parameter: click.Parameter, words: tuple[str, ...]) -> Cordons:
-    """Parse BROKER[:DIRECTORY] arguments into the directories to drain, by broker.
-
-    ALL_LOG_DIRS stands for a whole broker.
-    """
-    places: dict[int, tuple[str, ...]] = {}
-    for word in words:
-        number, colon, path = word.partition(":")
-        try:
-            broker = options.INT(number)
-        except ValueError as error:
-            raise UsageError(f"'{word}' is neither a broker nor a directory", DRAIN_ADVICE) from error
-        if colon and path in ("", ALL_LOG_DIRS):
-            raise UsageError(f"'{word}' does not specify a directory", DRAIN_ADVICE)
-        paths = (*places.get(broker, ()), (path.rstrip("/") or path) if colon else ALL_LOG_DIRS)
-        places[broker] = tuple(dict.fromkeys(paths))
-    return places
-
-
-@click.command(cls=options.Tool, examples=DRAIN_EXAMPLES)
-@click.argument("places", metavar="BROKER[:DIRECTORY]...", callback=_parse_places, nargs=-1, required=True)
-@click.option("--to", "successor", metavar="BROKER", type=options.INT, help="The replacement broker.")
-@click.option("--end", is_flag=True, help="End the drain: remove the cordon, and let plans use the broker again.")
-@planner_options
-def drain(admin: Admin | None, places: Cordons, successor: int | None, end: bool, plan_options: PlanOptions) -> Report:
-    """Move all replicas off brokers or log directories, to decommission or replace them.
-
-    With BROKER:DIRECTORY, replicas move to the broker's other log directories. On Kafka 4.3 or later, the broker or
-    directory is cordoned first so that it receives no new partitions. On any version, later plans of this machine give
-    a drained broker no replicas until --end or 'rollback'. The exit code is 1 unless it is empty in the end.
-    """
-    if end:
-        if successor is not None:
-            raise UsageError("--end cannot be used with --to")
-        return end_drains(admin, places, plan_options)
-    if any(paths != (ALL_LOG_DIRS,) for paths in places.values()):
-        if successor is not None or any(ALL_LOG_DIRS in paths for paths in places.values()):
-            raise UsageError("Log directories cannot be drained together with whole brokers or with --to")
-        return disks.drain_disks(admin, places, plan_options)
-    brokers = [*places]
-    title = f"Drain broker{'s' if len(brokers) > 1 else ''} {', '.join(map(str, brokers))}"
-    if successor is not None:
-        title += f" to broker {successor}"
-
-    def make_moves(layout: ReplicaLayout) -> Moves:
-        # A broker that is down and empty is not in the layout. Unlike a mistyped id, it is drained already.
-        absent = places.keys() - layout.brokers.keys() - layout.dead_brokers
-        emptied = absent & _known_brokers(admin) if admin and absent else set()
-        return replica_placement.drain(layout, places.keys() - emptied, successor)
-
-    def serves_goal(layout: ReplicaLayout, move: Reassignment) -> bool:
-        return places.keys().isdisjoint(move.target) and not places.keys().isdisjoint(move.removing)
-
-    def explain(comparison: Comparison) -> Iterator[str]:
-        if successor is not None:
-            yield from obstacles.held_by_successor(comparison.before.layout, brokers, successor)
-        yield from obstacles.unhealthy_destinations(comparison, [*brokers, successor])
-
-    planner = Planner(
-        "drain",
-        title,
-        make_moves,
-        skip_leaderless=True,
-        explain=explain,
-        cordons=places,
-        serves_goal=serves_goal,
-        arguments=() if successor is None else ("--to", str(successor)),
-    )
-    return show_and_execute(admin, planner, plan_options)
-
-
-def _known_brokers(admin: Admin) -> set[int]:
-    cluster = admin.describe_cluster(fenced=True)
-    drained = {broker for entry in journal.recent_entries(cluster.id) for broker in entry.cordons}
-    return drained | {broker.id for broker in cluster.brokers}
-
-
-@click.command("set-rf", cls=options.Tool, examples=SET_RF_EXAMPLES)
-@click.argument("words", metavar="[TOPIC]", nargs=-1, shell_complete=options.topic_names)
-@click.argument("factor", metavar="N", type=options.INT)
-@click.option(
-    "--topic",
-    metavar="REGEX",
-    shell_complete=options.topic_names,
-    help="The topics to change: a regular expression that matches whole names.",
-)
-@planner_options
-def set_rf(
-    admin: Admin | None, words: tuple[str, ...], factor: int, topic: str | None, plan_options: PlanOptions
-) -> Report:
-    """Increase or decrease the replication factor of topics, copying as little data as possible."""
-    if len(words) + (topic is not None) != 1:
-        raise UsageError(
-            "The topics are specified in more than one argument" if words else "No topic is specified",
-            "Use set-rf TOPIC N or set-rf --topic REGEX N. Separate several topics with commas: orders,payments",
-        )
-    expression = words[0] if topic is None else topic
-
-    def make_moves(layout: ReplicaLayout) -> Moves:
-        return replica_placement.set_replication_factor(layout, expression, factor)
-
-    def serves_goal(layout: ReplicaLayout, move: Reassignment) -> bool:
-        sets_factor = len(move.target) == factor and len(move.adding) != len(move.removing)
-        return sets_factor and move.topic in replica_placement.selected_topics(layout, expression, ())
-
-    planner = Planner(
-        "set-rf",
-        f"Replication factor {factor} for {expression}",
-        make_moves,
-        explain=obstacles.unhealthy_destinations,
-        serves_goal=serves_goal,
-    )
-    return show_and_execute(admin, planner, plan_options)
 
 
 class BalanceRequest(NamedTuple):
@@ -253,7 +114,7 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
         ) from error
 
 
-@click.command(cls=options.Tool, examples=BALANCE_EXAMPLES)
+@click.command(cls=options.Tool, examples=EXAMPLES)
 @click.option("--leaders-only", is_flag=True, help="Balance only leaders, which copies no data.")
 @click.option("--disks", is_flag=True, help="Balance only the log directories within each broker (JBOD).")
 @click.option(
@@ -327,34 +188,5 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
         needs_leaders=request.leaders_only,
         serves_goal=request.serves_goal,
         has_exact_goal=False,
-    )
-    return show_and_execute(admin, planner, plan_options)
-
-
-@click.command(cls=options.Tool, examples=PLACE_EXAMPLES)
-@planner_options
-def place(admin: Admin | None, plan_options: PlanOptions) -> Report:
-    """Move partitions to the brokers or racks that their placement rules specify.
-
-    The rules are a JSON file, as in the examples. The first rule that matches a topic applies.
-    """
-    rules_file = plan_options.rules_file
-    if rules_file is None:
-        raise UsageError(
-            "Missing required option(s): rules", "Add --rules FILE, or set --placement-rules on the context."
-        )
-
-    def make_moves(layout: ReplicaLayout) -> Moves:
-        moves = replica_placement.apply_rules(layout, rules_file.rules)
-        for line in replica_placement.unused_expressions(layout, (rule.topics for rule in rules_file.rules)):
-            print_message(line)
-        return moves
-
-    planner = Planner(
-        "place",
-        f"Place by {rules_file.path}",
-        make_moves,
-        explain=obstacles.unhealthy_destinations,
-        serves_goal=lambda layout, move: replica_placement.obeys_rules(layout, rules_file.rules, move),
     )
     return show_and_execute(admin, planner, plan_options)

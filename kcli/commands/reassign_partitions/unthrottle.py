@@ -1,0 +1,101 @@
+"""kcli reassign unthrottle: clear all replication throttles, or those that kcli has left behind."""
+
+import click
+
+from kcli import guard
+from kcli.brokers.offered import NOT_OFFERED
+from kcli.brokers.unlisted import stopped_brokers
+from kcli.client.admin import Admin
+from kcli.command_line import dry_runs, options
+from kcli.command_line.options import GivenOptions
+from kcli.commands.reassign_partitions.refill import unthrottle_broker
+from kcli.errors import BrokerError, Failure, few_lines
+from kcli.printing import print_message
+from kcli.reassignments import render
+from kcli.reassignments.runs import journal, live_entry, throttles
+from kcli.reassignments.runs.output import with_kafka_errors
+from kcli.reassignments.runs.throttles import ClearedThrottles
+from kcli.reassignments.throttles import throttle_configs
+from kcli.report import Report
+from kcli_protocol.errors import ErrorCode
+
+
+def _check_unthrottle(given: GivenOptions) -> None:
+    given.forbid("leftovers", "force")
+    given.forbid("broker", "leftovers")
+    given.forbid("broker", "force")
+
+
+@click.command(
+    cls=options.Tool,
+    check=_check_unthrottle,
+    examples="kcli reassign unthrottle\nkcli reassign unthrottle --leftovers\nkcli reassign unthrottle --broker 2",
+)
+@click.option("--broker", type=options.INT, metavar="ID", help="Restore only what 'throttle --broker' has replaced.")
+@click.option(
+    "--leftovers",
+    is_flag=True,
+    help="Clear only the throttles of reassignments in the local journal, and restore their previous values.",
+)
+@click.option("--force", is_flag=True, help="Proceed even if reassignments are in progress.")
+@options.dry_run
+@options.connection
+@options.output
+@with_kafka_errors
+def unthrottle(admin: Admin, broker: int | None, leftovers: bool, force: bool, dry_run: bool) -> Report:
+    """Clear all replication throttles on brokers and topics, or only those that kcli left behind."""
+    if broker is not None:
+        return unthrottle_broker(admin, broker, dry_run=dry_run)
+    if leftovers:
+        return unthrottle_leftovers(admin, dry_run=dry_run)
+    return unthrottle_cluster(admin, force=force, dry_run=dry_run)
+
+
+def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> Report:
+    """Clear all throttles of the cluster. Raises Failure if reassignments are in progress, unless `force` is set."""
+    count = len(admin.list_partition_reassignments())
+    if count and not force:
+        raise Failure(
+            "1 reassignment is still in progress" if count == 1 else f"{count} reassignments are still in progress",
+            "Wait until --verify clears the throttles, or clear them now with --force.",
+        )
+    configs = throttles.describe_all_throttles(admin)
+    leftover = throttle_configs.find_leftover(configs)
+    if dry_run:
+        return dry_runs.report(render.planned_releases(leftover))
+    # A run in progress would set its throttle again.
+    for entry in live_entry.running_entries(admin.cluster_id()):
+        guard.approve_change()
+        journal.record_throttle(entry.id, None, {})
+    cleared = throttles.clear_throttles(admin, leftover.brokers, leftover.topics)
+    throttles.drop_claims(admin.cluster_id(), cleared.places)
+    for dead_broker in stopped_brokers(admin, admin.describe_cluster(fenced=True).brokers):
+        print_message(render.throttle_of_dead_broker(dead_broker, throttles.unthrottle_command()))
+    unread = [
+        f"The throttle of {resource.kind} {resource.name} is unknown: {rejection.message}"
+        for resource, rejection in configs.items()
+        if isinstance(rejection, BrokerError)
+        and rejection.code not in (*NOT_OFFERED, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    ]
+    return _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *few_lines(unread, render.MAX_LINES))))
+
+
+def unthrottle_leftovers(admin: Admin, *, dry_run: bool) -> Report:
+    """Restore the previous values of the throttles that reassignment runs in the journal have left behind."""
+    entries = journal.recent_entries(admin.cluster_id())
+    if dry_run:
+        return dry_runs.report(render.planned_releases(throttles.unreleased_places(admin, entries)))
+    cleared = throttles.release_entries(admin, entries)
+    for note in render.restored_rates(cleared.rates):
+        print_message(note)
+    report = _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *cleared.notes)))
+    return (
+        report
+        if cleared.data
+        else report._replace(text="" if report.failures else "kcli has left no throttle behind.\n")
+    )
+
+
+def _unthrottle_report(cleared: ClearedThrottles) -> Report:
+    data = {"action": "unthrottle", "brokers": list(cleared.places.brokers), "topics": list(cleared.places.topics)}
+    return Report("" if cleared.remaining else render.unthrottled(cleared.places), data, cleared.remaining)
