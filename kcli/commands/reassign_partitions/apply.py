@@ -8,10 +8,10 @@ from kcli.client.admin import Admin
 from kcli.client.model.moves import ReassignmentPlan
 from kcli.command_line import options
 from kcli.commands.reassign_partitions.plan_files import read_plan
+from kcli.reassignments.journal import JOURNAL
+from kcli.reassignments.rules.entries import plan_of
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import apply_plan
-from kcli.reassignments.runs.decisions.entries import plan_of
-from kcli.reassignments.runs.journal import JOURNAL
 from kcli.reassignments.runs.options import with_apply_options
 from kcli.report import Report
 

@@ -5,9 +5,9 @@ from collections.abc import Iterable, Iterator, Mapping
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import ReassignmentPlan, RecordedReassignment
 from kcli.command_line.suggestions import suggest_command
+from kcli.reassignments.rules.entries import Entries, plan_of
 from kcli.reassignments.rules.partition_status import replicas_if_cancelled
 from kcli.reassignments.runs import render_runs
-from kcli.reassignments.runs.decisions.entries import Entries, plan_of
 
 
 def changed_leader_notes(cancelled: Iterable[Reassignment], plan: ReassignmentPlan, history: Entries) -> Iterator[str]:

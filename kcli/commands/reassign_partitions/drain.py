@@ -12,10 +12,10 @@ from kcli.commands.reassign_partitions import disks
 from kcli.commands.reassign_partitions.end_maintenance import end_drains
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.errors import UsageError
+from kcli.reassignments import journal
 from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import obstacles, replica_placement
 from kcli.reassignments.planner.comparison import Comparison
-from kcli.reassignments.runs import journal
 from kcli.report import Report
 
 DRAIN_ADVICE = "Specify a broker as 2, or one of its log directories as 2:/disk1."

@@ -12,14 +12,14 @@ from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, sho
 from kcli.errors import Failure, UsageError, few_of
 from kcli.polling import Polling
 from kcli.printing import print_message
-from kcli.reassignments import cordons
+from kcli.reassignments import cordons, journal, live_entry
 from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import demotion
 from kcli.reassignments.planner.comparison import Comparison
 from kcli.reassignments.planner.replica_placement import check_brokers
 from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.partition_status import partitions_of
-from kcli.reassignments.runs import journal, live_entry, policy
+from kcli.reassignments.runs import policy
 from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.reassignments.runs.decisions import maintenance
 from kcli.report import Report

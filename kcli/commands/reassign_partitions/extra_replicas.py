@@ -8,9 +8,9 @@ from collections.abc import Iterable, Iterator
 
 from kcli.client.model import Reassignment
 from kcli.command_line.suggestions import suggest_command
+from kcli.reassignments.rules.entries import Entries, plan_of
 from kcli.reassignments.rules.partition_status import replicas_if_cancelled
 from kcli.reassignments.runs import render_runs
-from kcli.reassignments.runs.decisions.entries import Entries, plan_of
 
 
 def extra_replica_notes(cancelled: Iterable[Reassignment], history: Entries) -> Iterator[str]:

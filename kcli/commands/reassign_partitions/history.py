@@ -2,7 +2,7 @@
 
 from kcli.changes import change_history
 from kcli.reassignments import render
-from kcli.reassignments.runs.journal import JOURNAL
+from kcli.reassignments.journal import JOURNAL
 
 history = change_history.history_command(
     JOURNAL,

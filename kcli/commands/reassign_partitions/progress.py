@@ -11,12 +11,12 @@ from kcli.client.model.results import require_all, successes
 from kcli.clock import monotonic_ms
 from kcli.errors import Failure
 from kcli.polling import Polling
-from kcli.reassignments import queries
+from kcli.reassignments import journal, live_entry, queries
 from kcli.reassignments.layout import build_layout, with_confirmed_health
 from kcli.reassignments.rules.broker_health import refill_copies
+from kcli.reassignments.rules.entries import is_unfinished
 from kcli.reassignments.rules.partition_status import partitions_of
-from kcli.reassignments.runs import journal, live_entry, policy, render_runs, throttles
-from kcli.reassignments.runs.decisions.entries import is_unfinished
+from kcli.reassignments.runs import policy, render_runs, throttles
 from kcli.reassignments.runs.decisions.next_batch import BROKER_TIMEOUT_MS
 from kcli.reassignments.runs.decisions.status import ClusterReading, Status, StatusMeter
 from kcli.reassignments.runs.output import ProgressBar

@@ -11,8 +11,8 @@ from kcli.command_line.options import GivenOptions
 from kcli.commands.reassign_partitions.refill import unthrottle_broker
 from kcli.errors import BrokerError, Failure, few_lines
 from kcli.printing import print_message
-from kcli.reassignments import render
-from kcli.reassignments.runs import journal, live_entry, throttles
+from kcli.reassignments import journal, live_entry, render
+from kcli.reassignments.runs import throttles
 from kcli.reassignments.runs.output import with_kafka_errors
 from kcli.reassignments.runs.throttles import ClearedThrottles
 from kcli.reassignments.throttles import throttle_configs

@@ -10,11 +10,11 @@ import click
 from kcli.client.model.moves import RunLimits
 from kcli.command_line.options import together
 from kcli.errors import UsageError
+from kcli.reassignments.journal import AUTO
 from kcli.reassignments.model import MAX_DISK
 from kcli.reassignments.rules.copies import MOVES_PER_BROKER
 from kcli.reassignments.runs.apply_options import NO_THROTTLE, ApplyOptions, parse_rate_option, parse_throttle
 from kcli.reassignments.runs.decisions.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, NEVER, UNDER_REPLICATED
-from kcli.reassignments.runs.journal import AUTO
 from kcli.text.quantities import parse_share
 
 Result = TypeVar("Result")

@@ -12,13 +12,13 @@ from kcli.changes.journal import ChangeEntry, Document
 from kcli.changes.outcomes import DONE, is_rejection
 from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
-from kcli.client.model.moves import ConfigKey
+from kcli.client.model.moves import Claims, ConfigKey
 from kcli.errors import Failure
 from kcli.reassignments import render
+from kcli.reassignments.journal import claims_document, parse_claims
 from kcli.reassignments.runs import throttles
-from kcli.reassignments.runs.journal import claims_document, parse_claims
 from kcli.reassignments.throttles.refill_throttle import RefillThrottle, still_in_force
-from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, config_change, places
+from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, config_change, places
 from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs, parse_list
 
 THROTTLE = "throttle"

@@ -5,10 +5,11 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ConfigKey, LeftoverThrottles, RecordedReassignment
-from kcli.reassignments.runs import live_entry, throttles
+from kcli.client.model.moves import Claims, ConfigKey, LeftoverThrottles, RecordedReassignment
+from kcli.reassignments import live_entry
+from kcli.reassignments.runs import throttles
 from kcli.reassignments.throttles import throttle_claims
-from kcli.reassignments.throttles.throttle_claims import Claims, ConfigChanges
+from kcli.reassignments.throttles.throttle_claims import ConfigChanges
 from kcli.reassignments.throttles.throttle_configs import parse_list, with_changes
 
 

@@ -7,12 +7,14 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
+from kcli.client.model.moves import Claims
 from kcli.errors import Failure
+from kcli.reassignments import journal
 from kcli.reassignments.rules.partition_status import partitions_of
-from kcli.reassignments.runs import journal, throttles
+from kcli.reassignments.runs import throttles
 from kcli.reassignments.runs.preparation import PreparedRun
 from kcli.reassignments.runs.throttles import ClearedThrottles
-from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, Claims, claims_of_listed_moves
+from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, claims_of_listed_moves
 from kcli.reassignments.throttles.throttle_configs import finished_moves
 
 

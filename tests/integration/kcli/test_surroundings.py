@@ -79,7 +79,7 @@ def test_the_pytest_fixture_works_on_macos(tmp_path: Path) -> None:
 
 RUNNING_REASSIGNMENT = """
 import fcntl, os
-from kcli.reassignments.runs.live_entry import JOURNAL, is_running
+from kcli.reassignments.live_entry import JOURNAL, is_running
 
 os.makedirs(JOURNAL.directory)
 with open(f"{JOURNAL.directory}/20260101-120000.lock", "w+") as lock:

@@ -4,7 +4,7 @@ import pytest
 
 from kcli.client.model import Broker, Partition, TopicPartition
 from kcli.client.model.moves import ANY, LogDirectory, ReassignmentPlan, StoredReplica, TargetReplicas
-from kcli.reassignments.runs import journal
+from kcli.reassignments import journal
 from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.reassignments.throttles.throttle_configs import LEADER_RATE
 from tests.support.fake_admin.world import World

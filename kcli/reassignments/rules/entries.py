@@ -4,10 +4,9 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from itertools import dropwhile
 
 from kcli.client.model import Reassignment, TopicPartition
-from kcli.client.model.moves import ANY, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
+from kcli.client.model.moves import ANY, Claims, Cordons, ReassignmentPlan, RecordedReassignment, TargetReplicas
 from kcli.reassignments.model import Replicas
 from kcli.reassignments.rules.checks import changed_partitions
-from kcli.reassignments.throttles.throttle_claims import Claims
 
 Entries = Sequence[RecordedReassignment]
 

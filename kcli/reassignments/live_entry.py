@@ -9,13 +9,12 @@ from contextlib import suppress
 
 from kcli import guard
 from kcli.changes.journal import entry_order
-from kcli.client.model.moves import RecordedReassignment
+from kcli.client.model.moves import Claims, RecordedReassignment
 from kcli.errors import Failure
 from kcli.files.atomic_writes import OWNER_ONLY
 from kcli.polling import Polling
-from kcli.reassignments.runs import journal, policy
-from kcli.reassignments.runs.journal import JOURNAL
-from kcli.reassignments.throttles.throttle_claims import Claims
+from kcli.reassignments import journal
+from kcli.reassignments.journal import JOURNAL
 from kcli.system import locks
 
 # A run that takes longer to stop is suspended or sleeping. It rereads its entry before it starts another move.
@@ -31,9 +30,9 @@ class LiveEntry:
 
     def __init__(self, entry: RecordedReassignment) -> None:
         self.id = entry.id
-        self._cluster_id = entry.cluster_id
+        self.cluster_id = entry.cluster_id
         # A rollback also follows the demotions since the run that it undoes.
-        self._first_id = min(entry.id, entry.undoes or entry.id, key=entry_order)
+        self.first_id = min(entry.id, entry.undoes or entry.id, key=entry_order)
         self._claims = entry.claims
         self._revision: object = None
         self._lock: int | None = None
@@ -62,10 +61,6 @@ class LiveEntry:
         if claims != self._claims:
             self._revision = journal.record_claims(self.id, claims, self._revision) or self._revision
             self._claims = claims
-
-    def later_demotions(self) -> frozenset[int]:
-        """Return the brokers that were demoted from leadership after this reassignment began, and still are."""
-        return policy.demoted_after(self._first_id, self._cluster_id)
 
     def close(self) -> None:
         if self._lock is not None:

@@ -14,6 +14,7 @@ from kcli.changes.journal import Document, Journal, entry_order
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import (
     STORED_CLAIM_FIELDS,
+    Claims,
     ConfigKey,
     ReassignmentPlan,
     RecordedReassignment,
@@ -23,8 +24,7 @@ from kcli.client.model.moves import (
 from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.rules.documents import cordons_document, parse_cordons, parse_targets
-from kcli.reassignments.runs.decisions.entries import is_unfinished, resumed_entry
-from kcli.reassignments.throttles.throttle_claims import Claims
+from kcli.reassignments.rules.entries import is_unfinished, resumed_entry
 
 AUTO = "auto"
 # How many of a cluster's entries are searched for runs to resume, and for throttles and cordons. Each may be large.

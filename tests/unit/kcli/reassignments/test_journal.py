@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 
 from kcli.client.model.moves import ANY, TargetReplicas
-from kcli.reassignments.runs import journal, policy
-from kcli.reassignments.runs.live_entry import LiveEntry
+from kcli.reassignments import journal
+from kcli.reassignments.live_entry import LiveEntry
+from kcli.reassignments.runs import policy
 from kcli.reassignments.throttles.throttle_claims import ConfigKey, ThrottleClaim
 
 
