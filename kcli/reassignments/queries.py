@@ -5,12 +5,18 @@ from collections.abc import Collection, Iterable, Mapping
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigResource, Topic, TopicPartition
-from kcli.client.model.moves import ReassignmentPlan
+from kcli.client.model.moves import ANY, ReassignmentPlan, ReplicaKey
 from kcli.client.model.results import require_all, successes
 from kcli.client.model.uncertain_errors import UNCERTAIN
+from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.errors import AuthenticationUnavailable, BrokerError, Failure, Unreachable, few_of
 from kcli.reassignments.model import Replicas
-from kcli.reassignments.rules.partition_status import LogDirs, replicas_by_partition
+from kcli.reassignments.rules.partition_status import (
+    LogDirs,
+    future_replica_sizes,
+    log_dir_statuses,
+    replicas_by_partition,
+)
 from kcli.topics.lookup import suggest_topic
 from kcli.topics.plan.selection import MIN_ISR
 from kcli_protocol.errors import ErrorCode
@@ -92,3 +98,18 @@ def min_in_sync_replicas(admin: Admin, topics: Collection[str]) -> dict[str, int
         for config in configs
         if config.name == MIN_ISR and config.value is not None
     }
+
+
+def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
+    """Return the replicas that are moving between log directories, each with its source directory.
+
+    Managed clusters do not describe their log directories, and do not allow moves between them either.
+    """
+    brokers = [broker.id for broker in admin.describe_cluster().brokers]
+    try:
+        with admin.within(SILENCE_LIMIT_MS):
+            log_dirs = describe_log_dirs(admin, brokers)
+    except BrokerError:
+        return {}
+    statuses = log_dir_statuses(dict.fromkeys(future_replica_sizes(log_dirs), ANY), log_dirs)
+    return {status.replica: status.current for status in statuses if status.current is not None}

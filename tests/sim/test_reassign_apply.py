@@ -10,7 +10,7 @@ from kcli.client.model import ConfigChange, ConfigResource, NewTopic
 from kcli.client.model.moves import ReassignmentPlan, TargetReplicas
 from kcli.errors import Failure
 from kcli.reassignments.runs.apply_options import ApplyOptions
-from kcli.reassignments.runs.throttles import read_throttles
+from kcli.reassignments.throttles.cluster_throttles import read_throttles
 from kcli.reassignments.throttles.throttle_configs import FOLLOWER_RATE, FOLLOWERS
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages import produce

@@ -10,7 +10,7 @@ from kcli.commands.configs import render
 from kcli.commands.configs.alter import UNDO_QUESTION
 from kcli.commands.configs.entities import ConfigsEdit
 from kcli.commands.configs.resources import entities_of
-from kcli.reassignments.runs.refill_changes import RefillConfigs, by_name
+from kcli.reassignments.throttles.refill_changes import RefillConfigs, by_name
 from kcli.report import Report
 
 

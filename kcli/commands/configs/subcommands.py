@@ -48,7 +48,7 @@ def _without_secrets(change: ChangeEntry) -> ChangeEntry:
 
 def _line(change: ChangeEntry) -> str:
     if is_refill_entry(change):
-        from kcli.reassignments.runs.refill_changes import entry_summary
+        from kcli.reassignments.throttles.refill_changes import entry_summary
 
         return f"{change.id}  {entry_summary(change)}"
     shown = _without_secrets(change)

@@ -19,7 +19,8 @@ from kcli.reassignments.runs import policy, render_runs
 from kcli.reassignments.runs.apply_options import NO_THROTTLE, parse_rate_option
 from kcli.reassignments.runs.decisions.observation import Observation
 from kcli.reassignments.runs.decisions.preview import PlanLimits, PlanPreview, preview_plan
-from kcli.reassignments.runs.throttles import read_throttles, with_write_rates
+from kcli.reassignments.runs.preview_rates import with_write_rates
+from kcli.reassignments.throttles.cluster_throttles import read_throttles
 from kcli.reassignments.throttles.throttle_claims import claims_of_listed_moves, lowest_rate
 from kcli.text.tables import wrapped_text
 

@@ -16,10 +16,11 @@ from kcli.reassignments.layout import build_layout, with_confirmed_health
 from kcli.reassignments.rules.broker_health import refill_copies
 from kcli.reassignments.rules.entries import is_unfinished
 from kcli.reassignments.rules.partition_status import partitions_of
-from kcli.reassignments.runs import policy, render_runs, throttles
+from kcli.reassignments.runs import policy, render_runs
 from kcli.reassignments.runs.decisions.next_batch import BROKER_TIMEOUT_MS
 from kcli.reassignments.runs.decisions.status import ClusterReading, Status, StatusMeter
 from kcli.reassignments.runs.output import ProgressBar
+from kcli.reassignments.throttles import cluster_throttles
 from kcli.text.units import count_of
 
 POLL_S = 0.5
@@ -43,7 +44,9 @@ def _read(admin: Admin, cluster: Cluster, moves: Sequence[Reassignment], *, only
     silent = {broker for broker, failure in failures.items() if queries.is_transient(failure)}
     rejected = {broker: failures[broker] for broker in failures.keys() - silent}
     require_all({broker: failure for broker, failure in rejected.items() if not is_not_offered(admin, failure)})
-    configs, unresponsive = throttles.read_throttles(admin, alive - silent, {tp.topic for tp in (*partitions, *moving)})
+    configs, unresponsive = cluster_throttles.read_throttles(
+        admin, alive - silent, {tp.topic for tp in (*partitions, *moving)}
+    )
     silent |= unresponsive
     log_dirs = dict(successes(results))
     layout = build_layout([broker for broker in cluster.brokers if broker.id in alive - silent], partitions, log_dirs)

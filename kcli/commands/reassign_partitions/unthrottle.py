@@ -12,10 +12,9 @@ from kcli.commands.reassign_partitions.refill import unthrottle_broker
 from kcli.errors import BrokerError, Failure, few_lines
 from kcli.printing import print_message
 from kcli.reassignments import journal, live_entry, render
-from kcli.reassignments.runs import throttles
 from kcli.reassignments.runs.output import with_kafka_errors
-from kcli.reassignments.runs.throttles import ClearedThrottles
-from kcli.reassignments.throttles import throttle_configs
+from kcli.reassignments.throttles import cluster_throttles, throttle_configs
+from kcli.reassignments.throttles.cluster_throttles import ClearedThrottles
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -59,7 +58,7 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
             "1 reassignment is still in progress" if count == 1 else f"{count} reassignments are still in progress",
             "Wait until --verify clears the throttles, or clear them now with --force.",
         )
-    configs = throttles.describe_all_throttles(admin)
+    configs = cluster_throttles.describe_all_throttles(admin)
     leftover = throttle_configs.find_leftover(configs)
     if dry_run:
         return dry_runs.report(render.planned_releases(leftover))
@@ -67,10 +66,10 @@ def unthrottle_cluster(admin: Admin, *, force: bool, dry_run: bool = False) -> R
     for entry in live_entry.running_entries(admin.cluster_id()):
         guard.approve_change()
         journal.record_throttle(entry.id, None, {})
-    cleared = throttles.clear_throttles(admin, leftover.brokers, leftover.topics)
-    throttles.drop_claims(admin.cluster_id(), cleared.places)
+    cleared = cluster_throttles.clear_throttles(admin, leftover.brokers, leftover.topics)
+    cluster_throttles.drop_claims(admin.cluster_id(), cleared.places)
     for dead_broker in stopped_brokers(admin, admin.describe_cluster(fenced=True).brokers):
-        print_message(render.throttle_of_dead_broker(dead_broker, throttles.unthrottle_command()))
+        print_message(render.throttle_of_dead_broker(dead_broker, cluster_throttles.unthrottle_command()))
     unread = [
         f"The throttle of {resource.kind} {resource.name} is unknown: {rejection.message}"
         for resource, rejection in configs.items()
@@ -84,8 +83,8 @@ def unthrottle_leftovers(admin: Admin, *, dry_run: bool) -> Report:
     """Restore the previous values of the throttles that reassignment runs in the journal have left behind."""
     entries = journal.recent_entries(admin.cluster_id())
     if dry_run:
-        return dry_runs.report(render.planned_releases(throttles.unreleased_places(admin, entries)))
-    cleared = throttles.release_entries(admin, entries)
+        return dry_runs.report(render.planned_releases(cluster_throttles.unreleased_places(admin, entries)))
+    cleared = cluster_throttles.release_entries(admin, entries)
     for note in render.restored_rates(cleared.rates):
         print_message(note)
     report = _unthrottle_report(cleared._replace(remaining=(*cleared.remaining, *cleared.notes)))

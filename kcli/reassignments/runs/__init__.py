@@ -1,1 +1,1 @@
-"""Carrying out plans: the loop of a run, its journal entry, its throttles and its output."""
+"""Carrying out plans: the loop of a run, its preparation and its output."""

@@ -5,34 +5,17 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.moves import ANY, ReplicaKey
+from kcli.client.model.moves import ReplicaKey
 from kcli.client.model.results import successes
-from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
-from kcli.errors import BrokerError, Failure
+from kcli.errors import Failure
 from kcli.polling import Polling
-from kcli.reassignments import cordons, queries, render
-from kcli.reassignments.rules.partition_status import future_replica_sizes, log_dir_statuses
+from kcli.reassignments import cordons, render
 from kcli.reassignments.runs.output import PlainFailure
 from kcli_protocol.errors import ErrorCode
 
 RETRY_S = 0.1
 # How long moves between log directories may take to start, or to end when they are canceled.
 LOG_DIRS_TIMEOUT_MS = 10_000
-
-
-def log_dir_moves_in_progress(admin: Admin) -> dict[ReplicaKey, str]:
-    """Return the replicas that are moving between log directories, each with its source directory.
-
-    Managed clusters do not describe their log directories, and do not allow moves between them either.
-    """
-    brokers = [broker.id for broker in admin.describe_cluster().brokers]
-    try:
-        with admin.within(SILENCE_LIMIT_MS):
-            log_dirs = queries.describe_log_dirs(admin, brokers)
-    except BrokerError:
-        return {}
-    statuses = log_dir_statuses(dict.fromkeys(future_replica_sizes(log_dirs), ANY), log_dirs)
-    return {status.replica: status.current for status in statuses if status.current is not None}
 
 
 class LogDirMoves(NamedTuple):

@@ -1,1 +1,1 @@
-"""Replication throttles, as pure functions: their configs, who owns them, and the automatic rate."""
+"""Replication throttles: their configs, who owns them, the automatic rate, and how they are set and cleared."""

@@ -823,7 +823,7 @@ MOVING = (
     GuardBug(
         name="a-move-begins-without-its-throttle",
         file="kcli/reassignments/runs/run.py",
-        old="            raise throttles.rejected_throttle(self._admin, next(iter(rejected.values())))",
+        old="            raise cluster_throttles.rejected_throttle(self._admin, next(iter(rejected.values())))",
         new="            return",
         harm="partitions are copied at full speed in spite of --throttle",
         tests=(THROTTLE_TESTS,),
@@ -955,13 +955,13 @@ MOVING = (
         new="for key in keys if False}:",
         harm="the rate of a finished reassignment replaces a permanent rate",
         tests=(
-            "tests/unit/kcli/reassignments/runs/test_refill_changes.py"
+            "tests/unit/kcli/reassignments/throttles/test_refill_changes.py"
             "::test_another_rate_is_refused_until_a_finished_reassignment_is_verified",
         ),
     ),
     GuardBug(
         name="verify-ignores-the-journal",
-        file="kcli/commands/reassign_partitions/plan_throttles.py",
+        file="kcli/reassignments/throttles/plan_throttles.py",
         old="if keeps_used and (entries := ",
         new="if False and (entries := ",
         harm="verify and cancel delete permanent rates",
@@ -969,7 +969,7 @@ MOVING = (
     ),
     GuardBug(
         name="verify-clears-the-rates-for-an-unthrottled-plan",
-        file="kcli/commands/reassign_partitions/plan_throttles.py",
+        file="kcli/reassignments/throttles/plan_throttles.py",
         old="if keeps_used and is_known and not (",
         new="if False and not (",
         harm="verify and cancel delete permanent rates for a plan that was never started",

@@ -14,10 +14,10 @@ from kcli.commands.reassign_partitions.rollback import plan_rollback
 from kcli.commands.reassign_partitions.unthrottle import unthrottle_leftovers
 from kcli.errors import Failure
 from kcli.reassignments import journal
+from kcli.reassignments.queries import log_dir_moves_in_progress
 from kcli.reassignments.runs import stopping
 from kcli.reassignments.runs.apply_options import ApplyOptions, Task
 from kcli.reassignments.runs.applying import Job
-from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.runs.preparation import prepare
 from kcli.reassignments.runs.stop_requests import Stopped
 

@@ -105,7 +105,7 @@ def test_no_fixed_string_suggests_a_command_that_changes_a_cluster():
         "cluster/membership.py: reassign drain",
         "cluster/status_text.py: acls add",
         "commands/cluster/user.py: acls add",
-        "reassignments/runs/throttles.py: reassign unthrottle",
+        "reassignments/throttles/cluster_throttles.py: reassign unthrottle",
     ]
     # As they stand, these fail or change nothing.
     incomplete = [

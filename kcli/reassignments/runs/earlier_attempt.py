@@ -7,14 +7,14 @@ from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
-from kcli.client.model.moves import Claims
+from kcli.client.model.moves import NO_CLAIMS, Claims
 from kcli.errors import Failure
 from kcli.reassignments import journal
 from kcli.reassignments.rules.partition_status import partitions_of
-from kcli.reassignments.runs import throttles
 from kcli.reassignments.runs.preparation import PreparedRun
-from kcli.reassignments.runs.throttles import ClearedThrottles
-from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, claims_of_listed_moves
+from kcli.reassignments.throttles import cluster_throttles
+from kcli.reassignments.throttles.cluster_throttles import ClearedThrottles
+from kcli.reassignments.throttles.throttle_claims import claims_of_listed_moves
 from kcli.reassignments.throttles.throttle_configs import finished_moves
 
 
@@ -32,7 +32,7 @@ def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
         return {*move.target} == targets.get(move.topic_partition) != {*run.plan.former.get(move.topic_partition, ())}
 
     partitions = partitions_of(run.observer.surveyed_topics) if run.task.serves_goal else run.first.partitions
-    configs, _ = throttles.read_throttles(admin, run.goal.alive_at_start, {topic for topic, _ in partitions})
+    configs, _ = cluster_throttles.read_throttles(admin, run.goal.alive_at_start, {topic for topic, _ in partitions})
     candidates = {**finished_moves(partitions, configs), **run.first.moves}
     moves = [*filter(run.task.serves_goal or is_planned, candidates.values())]
     relocating = {broker for copy in run.preview.moving for broker in copy.relocating}
@@ -50,7 +50,7 @@ def release_throttles(admin: Admin, attempt: EarlierAttempt) -> ClearedThrottles
         return ClearedThrottles()
     try:
         if attempt.claims:
-            return throttles.release(admin, attempt.claims, attempt.partitions, is_late=True)
-        return throttles.release_entries(admin, journal.recent_entries(admin.cluster_id()))
+            return cluster_throttles.release(admin, attempt.claims, attempt.partitions, is_late=True)
+        return cluster_throttles.release_entries(admin, journal.recent_entries(admin.cluster_id()))
     except Failure as failure:
         return ClearedThrottles(remaining=(f"The throttle of an earlier attempt may remain: {failure.message}",))

@@ -4,7 +4,7 @@ import pytest
 
 from kcli.client.model import ConfigEntry
 from kcli.client.model.moves import ConfigKey, ThrottleClaim
-from kcli.reassignments.runs.throttles import read_throttles
+from kcli.reassignments.throttles.cluster_throttles import read_throttles
 from kcli.reassignments.throttles.refill_throttle import RefillThrottle, lowered_by_moves
 from kcli.reassignments.throttles.throttle_claims import ThrottlesInUse, release_claims
 from kcli.reassignments.throttles.throttle_configs import DEFAULT, FOLLOWER_RATE, LEADER_RATE, value_in_force

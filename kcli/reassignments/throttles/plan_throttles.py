@@ -15,10 +15,9 @@ from kcli.errors import BrokerError, Failure
 from kcli.presentation import Presentation
 from kcli.reassignments import journal, queries, render
 from kcli.reassignments.rules.entries import Entries, entries_of_plan, unreleased_claims
-from kcli.reassignments.runs import throttles
-from kcli.reassignments.runs.release_forecast import PendingRelease, ended_entries, forecast
-from kcli.reassignments.runs.throttles import ClearedThrottles
-from kcli.reassignments.throttles import throttle_claims, throttle_configs
+from kcli.reassignments.throttles import cluster_throttles, throttle_claims, throttle_configs
+from kcli.reassignments.throttles.cluster_throttles import ClearedThrottles
+from kcli.reassignments.throttles.release_forecast import PendingRelease, ended_entries, forecast
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
@@ -42,7 +41,7 @@ class PlanThrottles(NamedTuple):
     topics: Collection[str]
     dead: Collection[int] = ()
     in_force: LeftoverThrottles | None = None
-    in_use: LeftoverThrottles = throttles.NOWHERE
+    in_use: LeftoverThrottles = cluster_throttles.NOWHERE
     releases: Mapping[str, PendingRelease] | None = None
     restored: Claims | None = None
 
@@ -64,16 +63,16 @@ def read(admin: Admin, plan: ReassignmentPlan, *, keeps_used: bool) -> PlanThrot
     alive = {broker.id for broker in cluster.brokers}
     brokers = alive.union(*(target.replicas for target in plan.targets))
     topics = sorted({target.topic for target in plan.targets})
-    described = throttles.describe_throttles(admin, alive, topics)
+    described = cluster_throttles.describe_throttles(admin, alive, topics)
     dead = sorted((brokers | throttle_configs.throttled_brokers(described)) - alive)
     is_known = not any(isinstance(configs, Failure) for configs in described.values())
     in_force = throttle_configs.find_leftover(described)
-    in_use = _used_by_others(admin, plan, in_force) if keeps_used else throttles.NOWHERE
+    in_use = _used_by_others(admin, plan, in_force) if keeps_used else cluster_throttles.NOWHERE
     if keeps_used and (entries := _accounting_entries(cluster.id, plan, described, in_use)):
         return _read_releases(admin, cluster.id, plan, entries[0].id, alive)
     if keeps_used and is_known and not (in_force.topics or plan.directories):
         # No rate applies to this plan. It was never started, had no throttle, or has been verified elsewhere.
-        return PlanThrottles(cluster.id, (), (), in_force=throttles.NOWHERE, releases={})
+        return PlanThrottles(cluster.id, (), (), in_force=cluster_throttles.NOWHERE, releases={})
     return PlanThrottles(
         cluster.id,
         brokers.difference(in_use.brokers),
@@ -115,7 +114,7 @@ def _read_releases(
 
 
 def _used_by_others(admin: Admin, plan: ReassignmentPlan, in_force: LeftoverThrottles) -> LeftoverThrottles:
-    return throttles.places_in_use(admin, in_force, {target.topic_partition for target in plan.targets})
+    return cluster_throttles.places_in_use(admin, in_force, {target.topic_partition for target in plan.targets})
 
 
 def read_at_controllers(
@@ -125,9 +124,9 @@ def read_at_controllers(
     cluster = admin.describe_cluster(controllers=True)
     nodes = {node.id for node in cluster.brokers}.union(sources, *(target.replicas for target in plan.targets))
     places = LeftoverThrottles(tuple(sorted(nodes)), tuple(sorted({target.topic for target in plan.targets})))
-    in_use = _used_by_other_moves(admin, plan, places) if keeps_used else throttles.NOWHERE
+    in_use = _used_by_other_moves(admin, plan, places) if keeps_used else cluster_throttles.NOWHERE
     if keeps_used:
-        described = throttles.describe_throttles(admin, (), places.topics)
+        described = cluster_throttles.describe_throttles(admin, (), places.topics)
         if entries := _accounting_entries(cluster.id, plan, described, in_use):
             restored = _unused_claims(admin, plan, unreleased_claims(ended_entries(entries)))
             return PlanThrottles(cluster.id, *throttle_claims.places(restored), in_use=in_use, restored=restored)
@@ -142,7 +141,7 @@ def _unused_claims(admin: Admin, plan: ReassignmentPlan, claims: Claims) -> Clai
 
 def _used_by_other_moves(admin: Admin, plan: ReassignmentPlan, places: LeftoverThrottles) -> LeftoverThrottles:
     own = {target.topic_partition for target in plan.targets}
-    return places.shared_with(throttles.places_of_other_moves(admin, own))
+    return places.shared_with(cluster_throttles.places_of_other_moves(admin, own))
 
 
 def describe_clearing_at_controllers(
@@ -160,7 +159,7 @@ def describe_clearing(admin: Admin, plan: ReassignmentPlan, planned: PlanThrottl
     """Return a dry run's notes on the throttles that `clear` would remove, and on those that other copies use."""
     remaining = render.planned_remaining_throttles(planned.in_use)
     cleared = planned.in_force
-    if cleared != throttles.NOWHERE or remaining or planned.is_from_journal:
+    if cleared != cluster_throttles.NOWHERE or remaining or planned.is_from_journal:
         remaining += render.planned_unreachable_throttles(planned.dead)
     if cleared is None:
         places = LeftoverThrottles(tuple(sorted({*planned.brokers}.difference(planned.dead))), tuple(planned.topics))
@@ -186,7 +185,7 @@ def _release(admin: Admin, planned: PlanThrottles, releases: Mapping[str, Pendin
         of_dead = {key: claims[key] for key in claims if key.kind == "broker" and int(key.name) in planned.dead}
         of_live = {key: claims[key] for key in claims.keys() - of_dead.keys()}
         try:
-            cleared = throttles.release(admin, of_live, partitions, is_late=is_late)
+            cleared = cluster_throttles.release(admin, of_live, partitions, is_late=is_late)
         except Failure as failure:
             return Clearing(planned, total, failure)
         journal.record_claims(entry_id, {**of_dead, **cleared.claims})
@@ -198,12 +197,12 @@ def _restore(admin: Admin, planned: PlanThrottles, claims: Claims) -> Clearing:
     originals = {key: claim.original for key, claim in claims.items()}
     try:
         changes = {key: throttle_claims.config_change(key, value) for key, value in originals.items()}
-        for rejection in throttles.change_throttles(admin, changes).values():
+        for rejection in cluster_throttles.change_throttles(admin, changes).values():
             raise rejection
     except Failure as failure:
         return Clearing(planned, ClearedThrottles(), failure)
     places = throttle_claims.places(claims)
-    throttles.drop_claims(planned.cluster_id, places)
+    cluster_throttles.drop_claims(planned.cluster_id, places)
     return Clearing(
         planned, ClearedThrottles(places, rates={key: originals[key] for key in claims if key.kind == "broker"})
     )
@@ -213,12 +212,12 @@ def _clear_all(admin: Admin, planned: PlanThrottles) -> Clearing:
     """Clear the throttles, even those that seem to be unset: the broker that said so may lag."""
     cleared = ClearedThrottles()
     try:
-        cleared = throttles.clear_throttles(admin, {*planned.brokers}.difference(planned.dead), ())
+        cleared = cluster_throttles.clear_throttles(admin, {*planned.brokers}.difference(planned.dead), ())
         queries.change_configs(admin, throttle_configs.clear_throttles((), planned.topics)[1])
     except Failure as failure:
         return Clearing(planned, cleared, failure)
     places = cleared.places._replace(topics=tuple(planned.topics))
-    throttles.drop_claims(planned.cluster_id, places)
+    cluster_throttles.drop_claims(planned.cluster_id, places)
     return Clearing(planned, cleared._replace(places=places))
 
 
@@ -227,7 +226,7 @@ def add_to_report(report: Report, clearing: Clearing | None, presentation: Prese
         return report
     planned, cleared, failure = clearing
     if presentation.is_terminal_view:
-        is_unchanged = not any(cleared.places) or planned.in_force == throttles.NOWHERE
+        is_unchanged = not any(cleared.places) or planned.in_force == cluster_throttles.NOWHERE
         is_partial = failure or cleared.remaining or any(planned.in_use)
         text = "" if is_unchanged or is_partial else "The throttles have been cleared.\n"
     elif planned.is_from_journal:
@@ -238,7 +237,7 @@ def add_to_report(report: Report, clearing: Clearing | None, presentation: Prese
         text = text or ("\n" if report.text.endswith(render.NO_MOVES) else "")
     else:
         text = render.clearing_brokers(planned.brokers) + render.clearing_topics(planned.topics)
-    command = throttles.unthrottle_command(*(["--leftovers"] if planned.is_from_journal else []))
+    command = cluster_throttles.unthrottle_command(*(["--leftovers"] if planned.is_from_journal else []))
     notes = [
         *render.restored_rates(cleared.rates),
         *(render.throttle_of_dead_broker(broker, command) for broker in planned.dead),

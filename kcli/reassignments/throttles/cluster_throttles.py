@@ -2,33 +2,35 @@
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from kcli.brokers.offered import NOT_OFFERED, is_not_offered
 from kcli.brokers.plan.features import FIRST_LEVEL_OF_3_9, METADATA_VERSION
 from kcli.changes.optional_reads import Unknown, if_available
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Reassignment, TopicPartition
-from kcli.client.model.moves import CORDONED_LOG_DIRS, Claims, ConfigKey, LeftoverThrottles, RecordedReassignment
+from kcli.client.model.moves import (
+    CORDONED_LOG_DIRS,
+    NO_CLAIMS,
+    Claims,
+    ConfigKey,
+    LeftoverThrottles,
+    RecordedReassignment,
+)
 from kcli.command_line import suggestions
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.printing import print_message
 from kcli.reassignments import journal, live_entry, render
-from kcli.reassignments.queries import QUERY_TIMEOUT_MS, is_transient
+from kcli.reassignments.queries import QUERY_TIMEOUT_MS, is_transient, log_dir_moves_in_progress
 from kcli.reassignments.rates import current_write_rates
 from kcli.reassignments.rules.broker_health import brokers_text, refill_copies, with_stopped_replicas
 from kcli.reassignments.rules.copies import Copy, joint_throttle_warnings
 from kcli.reassignments.rules.entries import unreleased_claims
 from kcli.reassignments.rules.partition_status import leaders_by_partition, partitions_of
-from kcli.reassignments.rules.rates import MIN_SAMPLED_BYTES
-from kcli.reassignments.runs.log_dir_moves import log_dir_moves_in_progress
 from kcli.reassignments.throttles import throttle_claims, throttle_configs
-from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, ConfigChanges, Throttle, ThrottlesInUse, ThrottleUse
+from kcli.reassignments.throttles.throttle_claims import ConfigChanges, Throttle, ThrottlesInUse, ThrottleUse
 from kcli.reassignments.throttles.throttle_configs import DEFAULT, Routes, ThrottleConfigs
 from kcli_protocol.errors import ErrorCode
-
-if TYPE_CHECKING:
-    from kcli.reassignments.runs.decisions.preview import PlanPreview
 
 NOWHERE = LeftoverThrottles((), ())
 
@@ -217,16 +219,6 @@ def set_throttles(admin: Admin, values: Mapping[ConfigKey, str], alive: Collecti
     for rejection in rejections.values():
         raise rejection if is_transient(rejection) else rejected_throttle(admin, rejection)
     return frozenset(brokers & {*alive})
-
-
-def with_write_rates(admin: Admin, preview: "PlanPreview") -> "PlanPreview":
-    """Measure the produce traffic that the throttle has to exceed."""
-    leaders = {copy.topic_partition: copy.leader for copy in preview.throttled if copy.size >= MIN_SAMPLED_BYTES}
-    try:
-        return preview.with_write_rates(current_write_rates(admin, leaders)) if leaders else preview
-    except Failure as failure:
-        risk = f"the throttle could not be compared with the produce rates: {failure.message}"
-        return preview._replace(risks=[*preview.risks, risk])
 
 
 def warn_of_write_rates(admin: Admin, routes: Routes, bytes_per_s: int) -> None:

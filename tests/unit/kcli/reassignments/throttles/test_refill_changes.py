@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.reassignments.runs.refill_changes import recorded_throttle
+from kcli.reassignments.throttles.refill_changes import recorded_throttle
 from tests.support.fake_admin.world import Script
 
 

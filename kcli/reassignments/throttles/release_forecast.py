@@ -7,14 +7,13 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import Claims, ConfigKey, LeftoverThrottles, RecordedReassignment
 from kcli.reassignments import live_entry
-from kcli.reassignments.runs import throttles
-from kcli.reassignments.throttles import throttle_claims
+from kcli.reassignments.throttles import cluster_throttles, throttle_claims
 from kcli.reassignments.throttles.throttle_claims import ConfigChanges
 from kcli.reassignments.throttles.throttle_configs import parse_list, with_changes
 
 
 class PendingRelease(NamedTuple):
-    """The arguments of a call of `throttles.release`."""
+    """The arguments of a call of `cluster_throttles.release`."""
 
     claims: Claims
     partitions: Collection[TopicPartition]
@@ -28,8 +27,8 @@ class PendingRelease(NamedTuple):
 class Forecast(NamedTuple):
     """Where throttles would change, and where they would stay for a copy. A topic can be in both."""
 
-    changed: LeftoverThrottles = throttles.NOWHERE
-    in_use: LeftoverThrottles = throttles.NOWHERE
+    changed: LeftoverThrottles = cluster_throttles.NOWHERE
+    in_use: LeftoverThrottles = cluster_throttles.NOWHERE
 
 
 def ended_entries(entries: Iterable[RecordedReassignment]) -> list[RecordedReassignment]:
@@ -51,7 +50,7 @@ def forecast(
     if not claims:
         return Forecast()
     moves = [move for move in admin.list_partition_reassignments() if move.topic_partition not in ending]
-    before, others, _ = throttles.read_use(admin, moves, throttle_claims.places(claims), ending)
+    before, others, _ = cluster_throttles.read_use(admin, moves, throttle_claims.places(claims), ending)
     before = configs = throttle_claims.with_hidden_rates(before, claims)
     for changes in earlier_changes:
         configs = with_changes(configs, changes)

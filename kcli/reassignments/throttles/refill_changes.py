@@ -12,13 +12,13 @@ from kcli.changes.journal import ChangeEntry, Document
 from kcli.changes.outcomes import DONE, is_rejection
 from kcli.changes.resources import ClusterResources, Errors
 from kcli.client.admin import Admin
-from kcli.client.model.moves import Claims, ConfigKey
+from kcli.client.model.moves import NO_CLAIMS, Claims, ConfigKey
 from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.journal import claims_document, parse_claims
-from kcli.reassignments.runs import throttles
+from kcli.reassignments.throttles import cluster_throttles
 from kcli.reassignments.throttles.refill_throttle import RefillThrottle, still_in_force
-from kcli.reassignments.throttles.throttle_claims import NO_CLAIMS, config_change, places
+from kcli.reassignments.throttles.throttle_claims import config_change, places
 from kcli.reassignments.throttles.throttle_configs import ThrottleConfigs, parse_list
 
 THROTTLE = "throttle"
@@ -49,7 +49,7 @@ class RefillConfigs(ClusterResources[ConfigKey, str | None]):
     def send(self, values: ThrottleConfigs) -> Errors[ConfigKey]:
         """A config whose change is rejected keeps its earlier claim, or gets none: there is nothing new to restore."""
         changes = {key: config_change(key, value) for key, value in values.items()}
-        errors = throttles.change_throttles(self.admin, changes)
+        errors = cluster_throttles.change_throttles(self.admin, changes)
         if self._result is not None:
             rejected = {key for key, error in errors.items() if is_rejection(error)}
             claims = {key: claim for key, claim in self._result.claims.items() if key not in rejected}
@@ -108,7 +108,7 @@ def throttled_brokers(admin: Admin) -> list[int]:
 def _read_configs(admin: Admin, keys: Collection[ConfigKey]) -> ThrottleConfigs:
     brokers, topics = places(keys)
     alive = {broker.id for broker in admin.describe_cluster().brokers}
-    configs, _ = throttles.read_throttles(admin, alive.intersection(brokers), topics)
+    configs, _ = cluster_throttles.read_throttles(admin, alive.intersection(brokers), topics)
     return {key: configs[key] for key in keys if key in configs}
 
 
