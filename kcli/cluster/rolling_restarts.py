@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 
 import click
 
-from kcli.command_line import options
+from kcli.command_line.option_types import INT, Duration
 from kcli.errors import INTERRUPTED, Failure
 
 DEFAULT_TIMEOUT_S = 300
@@ -18,8 +18,7 @@ def timeout_option(function: Callable[..., Any]) -> Callable[..., Any]:
     return click.option(
         "--timeout",
         "timeout_s",
-        type=options.INT,
-        metavar="S",
+        type=Duration("seconds", INT),
         default=DEFAULT_TIMEOUT_S,
         help=f"How long to wait until a node has caught up. Default: {DEFAULT_TIMEOUT_S} s.",
     )(function)

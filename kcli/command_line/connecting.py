@@ -23,7 +23,7 @@ from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, invocation, protection
 from kcli.command_line.declaration import declared
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
-from kcli.command_line.option_types import LONG
+from kcli.command_line.option_types import ADDRESSES, FILE, PAIRS, Duration
 from kcli.command_line.suggestions import address_options, cluster_options, store_cluster_options
 from kcli.errors import ConfigurationError, Failure
 from kcli.printing import print_message
@@ -143,33 +143,29 @@ def connection(
             declared.insert(1, _CONTROLLERS)
         if old_config:
             help_text = "Deprecated: use --command-config."
-            declared.append(click.option(f"--{old_config}", "old_config", metavar="FILE", help=help_text))
+            declared.append(click.option(f"--{old_config}", "old_config", type=FILE, help=help_text))
         return together(*declared)(with_connection)
 
     return decorate if body is None else decorate(body)
 
 
 _CONNECTION = (
-    click.option("--bootstrap-server", metavar="HOST:PORT,...", help=BOOTSTRAP_HELP),
-    click.option(
-        "--command-config", metavar="FILE", help="Client properties file, for example with TLS and SASL configs."
-    ),
+    click.option("--bootstrap-server", type=ADDRESSES, help=BOOTSTRAP_HELP),
+    click.option("--command-config", type=FILE, help="Client properties file, for example with TLS and SASL configs."),
     click.option(
         "--command-property",
-        metavar="KEY=VALUE",
+        type=PAIRS,
         multiple=True,
         shell_complete=config_names("client"),
         help="A client property; can be repeated.",
     ),
 )
-_CONTROLLERS = click.option(
-    "--bootstrap-controller", metavar="HOST:PORT,...", help="Connect to these controllers instead."
-)
+_CONTROLLERS = click.option("--bootstrap-controller", type=ADDRESSES, help="Connect to these controllers instead.")
 
 
 def _timeout_option(default_ms: int) -> Decorator:
     help_text = f"The timeout of each call. Default: {default_ms}."
-    return click.option("--timeout", CONNECTION_TIMEOUT, type=LONG, default=default_ms, metavar="MS", help=help_text)
+    return click.option("--timeout", CONNECTION_TIMEOUT, type=Duration("ms"), default=default_ms, help=help_text)
 
 
 def _timeouts(timeout_ms: int) -> dict[str, str]:

@@ -10,7 +10,7 @@ import click
 
 from kcli.command_line import conventions, short_forms
 from kcli.command_line.declaration import declared
-from kcli.command_line.option_types import long_name
+from kcli.command_line.option_types import OptionType, long_name, parser_of
 
 CONNECTION_OPTIONS = (
     "bootstrap-server",
@@ -219,6 +219,8 @@ def _placeholder(option: click.Option) -> str:
         return ""
     if option.metavar:
         return option.metavar
+    if isinstance(option.type, OptionType):
+        return option.type.placeholder
     if isinstance(option.type, click.Choice):
         return "CHOICE" if _has_many_choices(option.type) else "|".join(map(str, option.type.choices))
     return "TEXT" if option.type is click.STRING else "N"
@@ -230,7 +232,7 @@ def _has_many_choices(value_type: "click.Choice[str]") -> bool:
 
 def _limits(option: click.Option) -> list[str]:
     """Return help sentences about an option's choices or range, where its placeholder does not show them."""
-    value_type = option.type
+    value_type = parser_of(option)
     if isinstance(value_type, click.Choice) and not option.metavar and _has_many_choices(value_type):
         return [f"One of {', '.join(map(str, value_type.choices))}."]
     if not isinstance(value_type, click.IntRange | click.FloatRange):

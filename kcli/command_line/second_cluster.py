@@ -14,6 +14,7 @@ from kcli.client.connection.routes import Route
 from kcli.client.transport import request_trace
 from kcli.command_line import cluster_names, connecting, invocation, suggestions
 from kcli.command_line.advice_lines import advice_line
+from kcli.command_line.option_types import ADDRESSES, FILE
 from kcli.errors import ConfigurationError, Failure
 from kcli.system.support import NO_BROKER
 
@@ -69,10 +70,8 @@ def cluster_options(prefix: str, role: str) -> connecting.Decorator:
             shell_complete=contexts.complete_name,
             help=f"The {role} cluster's context.",
         ),
-        click.option(
-            f"--{prefix}-bootstrap-server", metavar="HOST:PORT,...", help=f"The {role} cluster's bootstrap servers."
-        ),
-        click.option(f"--{prefix}-config", metavar="FILE", help=f"Client properties file for the {role} cluster."),
+        click.option(f"--{prefix}-bootstrap-server", type=ADDRESSES, help=f"The {role} cluster's bootstrap servers."),
+        click.option(f"--{prefix}-config", type=FILE, help=f"Client properties file for the {role} cluster."),
         route_options(prefix, role),
     )
 

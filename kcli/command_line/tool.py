@@ -15,7 +15,7 @@ from kcli.command_line.declaration import Action, DeclaredCommand, declared
 from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.jopt_simple import UnknownWord
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
-from kcli.command_line.option_types import PATH_TYPES, Seconds
+from kcli.command_line.option_types import Duration, Seconds
 from kcli.errors import Failure, UsageError
 from kcli.presentation import Presentation, Syntax
 from kcli.printing import presenting, print_result
@@ -176,8 +176,6 @@ def _add_common_options(command: DeclaredCommand) -> None:
     for param in params:
         if isinstance(param, click.Option) and param.opts[0] in conventions.FLAG_HELP:
             param.help = conventions.FLAG_HELP[param.opts[0]]
-        if param.type is click.STRING and param.metavar in PATH_TYPES:
-            param.type = PATH_TYPES[param.metavar]
     # In `kcli schemas`, --version specifies the version of a subject.
     if all(param.name != "version" for param in params):
         help_text = "Show the Kafka version that kcli is compatible with, and exit."
@@ -210,8 +208,8 @@ def _printing_flag(name: str, help_text: str, text_of: Callable[[click.Context],
 
 
 def _action_option(name: str, action: Action) -> click.Option:
-    if action.metavar:
-        return click.Option([f"--{name}"], metavar=action.metavar, help=action.help)
+    if action.value_type:
+        return click.Option([f"--{name}"], type=action.value_type, help=action.help)
     return _flag(f"--{name}", action.help)
 
 
@@ -265,8 +263,7 @@ def _wait_option() -> click.Option:
 
     return click.Option(
         ["--wait"],
-        type=Seconds(0),
-        metavar="S",
+        type=Duration("seconds", Seconds(0)),
         expose_value=False,
         callback=keep,
         help="How long to wait for a broker that is still starting, such as 60s.",

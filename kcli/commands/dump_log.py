@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 import click
 
 from kcli.command_line import options
-from kcli.command_line.options import INT
+from kcli.command_line.option_types import FILES, INT, SIZE_TEXT
 from kcli.errors import FAILED, SUCCESS, ConfigurationError, Failure
 from kcli.logs import content_formats, index_dumps, indexes, segment_json, segment_text
 from kcli.logs.batches import read_batches
@@ -79,17 +79,25 @@ def check_options(given_options: options.GivenOptions) -> None:
     positional=options.Positional("--files", name="FILE"),
     kafka=options.KafkaTool(purpose=PURPOSE),
 )
-@click.option("--files", metavar="FILE,...", help=f"The {KINDS} files to dump.")
+@click.option("--files", type=FILES, help=f"The {KINDS} files to dump.")
 @click.option("--print-data-log", is_flag=True, help="Show keys and values. Decoders imply this.")
 @click.option(
     "--deep-iteration", is_flag=True, help="Show each record, not only batches. --print-data-log implies this."
 )
 @click.option("--skip-record-metadata", is_flag=True, help="Show only the key and value of each record.")
-@click.option("--max-bytes", metavar="BYTES", help="The maximum number of bytes to read from a segment. Default: all.")
+@click.option(
+    "--max-bytes",
+    type=SIZE_TEXT,
+    metavar="BYTES",
+    help="The maximum number of bytes to read from a segment. Default: all.",
+)
 @click.option("--verify-index-only", is_flag=True, help="Verify an index without printing its entries.")
 @click.option("--index-sanity-check", is_flag=True, help="Run only the index checks that a broker runs at startup.")
 @click.option(
-    "--max-message-size", metavar="BYTES", help="The maximum batch size, for verifying an index. Default: 5242880."
+    "--max-message-size",
+    type=SIZE_TEXT,
+    metavar="BYTES",
+    help="The maximum batch size, for verifying an index. Default: 5242880.",
 )
 @click.option(
     "--key-decoder-class",

@@ -9,6 +9,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options, unknown
+from kcli.command_line.option_types import ListOf
 from kcli.command_line.options import GivenOptions
 from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError, few_of
 from kcli.presentation import Presentation
@@ -78,10 +79,10 @@ def check_options(given_options: GivenOptions) -> None:
     shell_complete=options.topic_names,
     help="The topics, as a regular expression. Default: all.",
 )
-@click.option("--partitions", metavar="N,...", help="Only these partitions of the topics.")
+@click.option("--partitions", type=ListOf(), help="Only these partitions of the topics.")
 @click.option(
     "--topic-partitions",
-    metavar="PATTERN,...",
+    type=ListOf("PATTERN"),
     shell_complete=options.topic_names,
     help="Patterns [REGEX][:N | :N-M | :N- | :-M], instead of --topic and --partitions. M is exclusive. "
     "Without REGEX, a pattern matches all topics.",

@@ -10,6 +10,7 @@ import click
 
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
+from kcli.command_line.option_types import DIRECTORY
 from kcli.errors import Failure, UsageError
 from kcli.logs import partition_directory, record_lookup, render, replica_comparison
 from kcli.logs.replica_comparison import Comparison
@@ -41,7 +42,7 @@ def command() -> None:
 @click.argument("partition", metavar="TOPIC-PARTITION")
 @click.argument("place", metavar="OFFSET|@TIME")
 @click.option(
-    "--dir", "directory", metavar="DIR", help="The log directory. Default: the local cluster's log directories."
+    "--dir", "directory", type=DIRECTORY, help="The log directory. Default: the local cluster's log directories."
 )
 @options.output
 def explain(partition: str, place: str, directory: str | None) -> Report:
@@ -88,8 +89,8 @@ def _parse_position(text: str) -> tuple[int, int | None]:
 
 
 @command.command(examples="kcli log diff /mnt/broker0/orders-0 /mnt/broker1/orders-0")
-@click.argument("one", metavar="DIR")
-@click.argument("other", metavar="DIR")
+@click.argument("one", type=DIRECTORY, metavar="DIR")
+@click.argument("other", type=DIRECTORY, metavar="DIR")
 @options.output
 def diff(one: str, other: str) -> Report:
     """Compare two replicas byte by byte over their common offsets, and show the first difference.

@@ -10,7 +10,7 @@ import click
 
 from kcli.client.connection import Connection, contexts, target
 from kcli.command_line import connecting, options, suggestions
-from kcli.command_line.option_types import Seconds
+from kcli.command_line.option_types import FILE, Duration, Seconds
 from kcli.command_line.options import GivenOptions
 from kcli.errors import Failure, UsageError
 from kcli.printing import terminal_columns
@@ -81,13 +81,13 @@ def check_options(given_options: GivenOptions) -> None:
     help="Allow changes in the web UI, for editors or for users who open the printed URL.",
 )
 @click.option(
-    "--alerts", "alert_file", metavar="FILE", help="Alert rules and their recipients (see docs/guides/monitor.md)."
+    "--alerts", "alert_file", type=FILE, help="Alert rules and their recipients (see docs/guides/monitor.md)."
 )
 @click.option("--terminal", is_flag=True, help="Show a live, read-only terminal UI instead.")
 @click.option("--once", is_flag=True, help="Print the current state and exit.")
 @click.option(
     "--interval",
-    type=Seconds(0, 3600),
+    type=Duration("seconds", Seconds(0, 3600)),
     metavar="SECONDS",
     help=f"The poll interval. Default: {DEFAULT_INTERVAL_S:g}; with --once {ONCE_INTERVAL_S:g}. "
     "With 0, --once omits throughput.",
@@ -99,11 +99,11 @@ def check_options(given_options: GivenOptions) -> None:
     shell_complete=contexts.complete_name,
     help="Another cluster to show in the web UI; can be repeated.",
 )
-@click.option("--password-file", metavar="FILE", help="Require a password; the file has a hash for each role.")
+@click.option("--password-file", type=FILE, help="Require a password; the file has a hash for each role.")
 @click.option("--hash-password", is_flag=True, help="Prompt for a password, and print a line for --password-file.")
 @click.option("--role", type=click.Choice(["viewer", "editor"]), help="With --hash-password: the password's role.")
-@click.option("--tls-certificate", metavar="FILE", help="Use TLS with this certificate (PEM).")
-@click.option("--tls-key", metavar="FILE", help="The certificate's private key (PEM).")
+@click.option("--tls-certificate", type=FILE, help="Use TLS with this certificate (PEM).")
+@click.option("--tls-key", type=FILE, help="The certificate's private key (PEM).")
 @options.connection(opened=False)
 @options.output
 def command(

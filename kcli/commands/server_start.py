@@ -14,6 +14,7 @@ from kcli.cluster.node_directory import NodeDirectory, node_directory_of
 from kcli.cluster.processes import Process
 from kcli.cluster.servers import StartingServer, StartupEvent
 from kcli.command_line import options
+from kcli.command_line.option_types import FILE
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, UsageError
 from kcli.printing import print_message, print_result
@@ -26,7 +27,7 @@ EXAMPLES = """
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
-@click.argument("config", metavar="server.properties", required=False)
+@click.argument("config", type=FILE, metavar="server.properties", required=False)
 @click.option(
     "--daemon",
     is_flag=True,

@@ -23,7 +23,8 @@ from kcli.client.producer.producer import Producer
 from kcli.client.producer.sender import FailedRecords
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options, suggestions
-from kcli.command_line.options import INT, LONG, GivenOptions
+from kcli.command_line.option_types import ADDRESSES, FILE, INT, LONG, RecordRate
+from kcli.command_line.options import GivenOptions
 from kcli.errors import FAILED, SUCCESS, BrokerError, Failure, UsageError
 from kcli.perf import render_verifiable as render
 from kcli.perf.plan import Pace
@@ -72,12 +73,11 @@ def check_options(given: GivenOptions) -> None:
 @click.option(
     "--topic", metavar="TOPIC", required=True, shell_complete=options.topic_names, help="The topic to produce to."
 )
-@click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
+@click.option("--bootstrap-server", type=ADDRESSES, help=options.BOOTSTRAP_HELP)
 @click.option("--max-messages", type=INT, metavar="N", default=-1, help="Stop after this many records. Default: never.")
 @click.option(
     "--throughput",
-    type=INT,
-    metavar="N",
+    type=RecordRate(INT),
     default=-1,
     help="The maximum throughput in records per second. Default: no limit.",
 )
@@ -93,8 +93,8 @@ def check_options(given: GivenOptions) -> None:
 )
 @click.option("--value-prefix", type=INT, metavar="N", help="Produce N.0, N.1 ... instead of 0, 1 ...")
 @click.option("--repeating-keys", type=INT, metavar="N", help="Repeat the keys 0 to N-1. Default: no keys.")
-@click.option("--command-config", metavar="FILE", help="Producer properties file; it overrides the options.")
-@click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
+@click.option("--command-config", type=FILE, help="Producer properties file; it overrides the options.")
+@click.option("--producer.config", "producer_config", type=FILE, help="Deprecated: --command-config.")
 @options.gathered(request=VerifiableProducerRequest)
 def command(request: VerifiableProducerRequest) -> int:
     """Produce increasing numbers, and print each result as JSON."""

@@ -19,7 +19,7 @@ from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.stop_signals import DeferredStop
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
-from kcli.command_line.options import INT
+from kcli.command_line.option_types import ADDRESSES, FILE, INT, ListOf
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.perf import render_verifiable as render
 from kcli.perf.verifiable import VerifiableRun
@@ -68,7 +68,7 @@ class VerifiableShareRequest(NamedTuple):
     shell_complete=options.group_names,
     help="The share group to join.",
 )
-@click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
+@click.option("--bootstrap-server", type=ADDRESSES, help=options.BOOTSTRAP_HELP)
 @click.option("--max-messages", type=INT, metavar="N", default=-1, help="Stop after this many records. Default: never.")
 @click.option("--verbose", is_flag=True, help="Report each record.")
 @click.option(
@@ -79,7 +79,7 @@ class VerifiableShareRequest(NamedTuple):
 )
 @click.option(
     "--ack-pattern",
-    metavar="TYPE,...",
+    type=ListOf("TYPE"),
     default="",
     help="How records are acknowledged, in turn by offset: accept, release, reject, renew. Default: accept.",
 )
@@ -89,7 +89,7 @@ class VerifiableShareRequest(NamedTuple):
     default="",
     help="Where the group starts: earliest or latest. This changes the group's config permanently.",
 )
-@click.option("--command-config", metavar="FILE", help="Consumer properties file; options take precedence.")
+@click.option("--command-config", type=FILE, help="Consumer properties file; options take precedence.")
 @options.gathered(request=VerifiableShareRequest)
 def command(request: VerifiableShareRequest) -> int:
     """Consume in a share group, and print each event as JSON."""

@@ -4,6 +4,8 @@ from typing import TYPE_CHECKING
 
 import click
 
+from kcli.command_line.option_types import FILE
+
 if TYPE_CHECKING:
     from kcli.manifests.initial_manifest import InitialManifest
 
@@ -21,7 +23,7 @@ manifest_option = click.option(
     "--manifest",
     "initial_manifest",
     multiple=True,
-    metavar="FILE",
+    type=FILE,
     callback=_read,
     help="Create the topics, ACLs and users in this manifest, like 'kcli manifest apply'; repeatable.",
 )

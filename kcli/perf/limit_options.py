@@ -9,6 +9,7 @@ from typing import NamedTuple
 import click
 
 from kcli.clock import wall_clock_ms
+from kcli.command_line.option_types import DURATION_TEXT, RATE_TEXT, TIME, OptionType, RecordRate
 from kcli.command_line.options import Decorator, check_timestamp, together
 from kcli.errors import UsageError
 from kcli.perf.limits import BYTES_PER_S, MISSED, Rate
@@ -23,10 +24,10 @@ RATE_HELP = "records per second, or bytes such as 20MB/s"
 class Quantity(NamedTuple):
     """The value type of a command-line option, such as a duration.
 
-    `expected` describes valid values in error messages.
+    `kind` has its placeholder and units. `expected` describes valid values in error messages.
     """
 
-    metavar: str
+    kind: OptionType
     parse: Callable[[str], object]
     expected: str
 
@@ -39,7 +40,8 @@ class Quantity(NamedTuple):
             except ValueError as error:
                 raise UsageError(f"{names[0]}: '{text}' is not {self.expected}.") from error
 
-        return click.option(*names, type=convert, metavar=self.metavar, default=default, help=help)
+        value_type = OptionType(self.kind.placeholder, convert, self.kind.units)
+        return click.option(*names, type=value_type, default=default, help=help)
 
 
 def _duration_ms(text: str) -> float:
@@ -75,9 +77,9 @@ def _throughput(text: str) -> Rate:
     return Rate(float(text))
 
 
-DURATION = Quantity("DURATION", _duration_ms, "a duration above zero, such as 30s or 5m")
-LATENCY = Quantity("DURATION", _latency_ms, "a latency, such as 50ms or 2s")
-RATE = Quantity("RATE", _rate, "a throughput above zero, such as 20000 (records per second) or 20MB/s")
+DURATION = Quantity(DURATION_TEXT, _duration_ms, "a duration above zero, such as 30s or 5m")
+LATENCY = Quantity(DURATION_TEXT, _latency_ms, "a latency, such as 50ms or 2s")
+RATE = Quantity(RATE_TEXT, _rate, "a throughput above zero, such as 20000 (records per second) or 20MB/s")
 
 min_rate = RATE.option(
     "--min-rate", help=f"Exit with {MISSED} if the throughput is lower: {RATE_HELP}. Kafka's MB/sec means MiB/s."
@@ -95,7 +97,7 @@ def limits(latency: str, run: str = "the run") -> Decorator:
 
 def throughput(default: str) -> Decorator:
     help_text = f"The maximum throughput: {RATE_HELP}; -1: no limit. Default: {default}."
-    return click.option("--throughput", type=_throughput, metavar="RATE", default=default, help=help_text)
+    return click.option("--throughput", type=RecordRate(_throughput, or_bytes=True), default=default, help=help_text)
 
 
 def check_throughput(rate: Rate) -> None:
@@ -104,7 +106,7 @@ def check_throughput(rate: Rate) -> None:
 
 
 start_and_warmup = together(
-    click.option("--start-at", metavar="TIME", help="Connect, then start at this time, such as 12:00:00Z or +30s."),
+    click.option("--start-at", type=TIME, help="Connect, then start at this time, such as 12:00:00Z or +30s."),
     DURATION.option("--warmup-time", help="Also report the steady state, which begins after this time, such as 10s."),
 )
 

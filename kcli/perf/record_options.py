@@ -6,7 +6,8 @@ from typing import Protocol
 import click
 
 from kcli.client.pipeline.encoding import Headers
-from kcli.command_line.options import INT, LONG, together
+from kcli.command_line.option_types import FILE, INT, Duration, Size
+from kcli.command_line.options import together
 from kcli.errors import ConfigurationError, UsageError
 from kcli.perf import payloads
 from kcli.perf.java_random import SplittableRandom
@@ -21,7 +22,7 @@ MAX_KEY_BYTES = len(KEY_PATTERN % MAX_KEYS)  # the keys of --record-key-range ar
 TRANSACTION_MS = 3000
 
 payload_file = together(
-    click.option("--payload-file", metavar="FILE", help="Pick record values at random from this file (at most 2 GiB)."),
+    click.option("--payload-file", type=FILE, help="Pick record values at random from this file (at most 2 GiB)."),
     click.option(
         "--payload-delimiter",
         metavar="REGEX",
@@ -32,9 +33,7 @@ payload_file = together(
 keys_and_headers = together(
     click.option("--keys", type=INT, metavar="N", default=0, help="The number of distinct keys. Default: no keys."),
     click.option("--headers", type=INT, metavar="N", default=0, help="The number of headers. Default: 0."),
-    click.option(
-        "--header-size", type=INT, metavar="BYTES", default=16, help="The size of each header value. Default: 16."
-    ),
+    click.option("--header-size", type=Size(INT), default=16, help="The size of each header value. Default: 16."),
 )
 key_range = together(
     click.option("--record-key-range", type=INT, metavar="N", help="Use the numbers from 0 to N-1 as keys."),
@@ -50,8 +49,7 @@ transactions = together(
     click.option("--transactional-id", metavar="ID", help="Produce in transactions with this transactional id."),
     click.option(
         "--transaction-duration-ms",
-        type=LONG,
-        metavar="MS",
+        type=Duration("ms"),
         help=f"Produce in transactions, and commit at this interval. Default with an id: {TRANSACTION_MS}.",
     ),
 )

@@ -9,6 +9,7 @@ from kcli.brokers import outage_text
 from kcli.brokers.plan.outages import Outage
 from kcli.client.connection import Connection
 from kcli.command_line import options
+from kcli.command_line.option_types import Duration
 from kcli.doctor.model import Snapshot
 from kcli.doctor.stopping import wait_for_stop
 from kcli.errors import UsageError
@@ -34,7 +35,7 @@ class StopRequest(NamedTuple):
 @click.option("--rack", "racks", metavar="RACK", multiple=True, help="Check all brokers in this rack; repeatable.")
 @click.option("--wait", is_flag=True, help="Wait until it is safe to stop. Fails immediately if waiting cannot help.")
 @click.option(
-    "--timeout", "timeout_s", type=click.IntRange(1), metavar="S", help="With --wait: the timeout in seconds."
+    "--timeout", "timeout_s", type=Duration("seconds", click.IntRange(1)), help="With --wait: the timeout in seconds."
 )
 @options.connection(opened=False)
 @options.output

@@ -8,6 +8,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.option_types import Duration, ListOf
 from kcli.command_line.options import GivenOptions
 from kcli.commands.client_metrics import plan
 from kcli.errors import UsageError
@@ -76,9 +77,9 @@ def check_options(given_options: GivenOptions) -> None:
 )
 @click.option("--name", metavar="NAME", help="The subscription.")
 @click.option("--generate-name", is_flag=True, help="Generate a new name.")
-@click.option("--interval", metavar="MS", help="How often clients send metrics; empty: every 5 minutes.")
-@click.option("--match", metavar="KEY=REGEX,...", help="The clients to match, e.g. client_id=shop-.*; empty: all.")
-@click.option("--metrics", metavar="PREFIX,...", help="Metric name prefixes; empty: none.")
+@click.option("--interval", type=Duration("ms", str), help="How often clients send metrics; empty: every 5 minutes.")
+@click.option("--match", type=ListOf("KEY=REGEX"), help="The clients to match, e.g. client_id=shop-.*; empty: all.")
+@click.option("--metrics", type=ListOf("PREFIX"), help="Metric name prefixes; empty: none.")
 @options.dry_run
 @options.connection
 @options.output

@@ -14,7 +14,7 @@ from kcli.cluster.node_commands import TIMEOUT_S
 from kcli.cluster.node_directory import NodeDirectory
 from kcli.cluster.own_client import own_connection
 from kcli.command_line import completed_names, options, protection
-from kcli.command_line.option_types import Seconds
+from kcli.command_line.option_types import DIRECTORY, Duration, Seconds
 from kcli.errors import ConfigurationError, Failure
 from kcli.report import Report
 
@@ -23,9 +23,8 @@ Function = Callable[..., Any]
 timeout_option = click.option(
     "--timeout",
     "timeout_s",
-    type=Seconds(min=0),
+    type=Duration("seconds", Seconds(min=0)),
     default=TIMEOUT_S,
-    metavar="S",
     help=f"How long to wait. Default: {TIMEOUT_S:g} s.",
 )
 
@@ -35,7 +34,7 @@ def dir_option(function: Function) -> Function:
     return click.option(
         "--dir",
         "path",
-        metavar="DIR",
+        type=DIRECTORY,
         help=f"The cluster's directory. Default: ${DIR_VARIABLE}, or $XDG_STATE_HOME/kcli-kafka/clusters/default.",
     )(function)
 

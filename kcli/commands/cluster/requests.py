@@ -13,6 +13,7 @@ from kcli.cluster import nodes as local
 from kcli.cluster.recorded_request import RecordedRequest
 from kcli.cluster.recording import Recording
 from kcli.command_line import argparse4j, options
+from kcli.command_line.option_types import DURATION_TEXT
 from kcli.commands.cluster.cluster_directory import cluster_under_test, dir_option
 from kcli.commands.cluster.request_selection import seconds_of, selection_options, split_requests
 from kcli.errors import FAILED, SUCCESS, Failure, UsageError
@@ -34,7 +35,7 @@ POLL_S = 0.05
 @selection_options
 @click.option("--errors-only", is_flag=True, help="Only requests that fail or trigger a fault.")
 @click.option("--follow", "-f", is_flag=True, help="Watch until Ctrl-C.")
-@click.option("--duration", metavar="DURATION", help=f"Watch for this long. Default: {DEFAULT_DURATION_S}s.")
+@click.option("--duration", type=DURATION_TEXT, help=f"Watch for this long. Default: {DEFAULT_DURATION_S}s.")
 @click.option("--max-requests", type=options.INT, metavar="N", help="Watch until N requests have been shown.")
 @dir_option
 @click.option(

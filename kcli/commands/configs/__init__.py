@@ -13,6 +13,7 @@ from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
 from kcli.command_line import options
+from kcli.command_line.option_types import FILE, ListOf
 from kcli.command_line.options import GivenOptions
 from kcli.commands.configs import plan
 from kcli.commands.configs.entities import AlterRequest, ConfigEntities, DescribeRequest
@@ -165,14 +166,14 @@ def check_options(parsed: GivenOptions) -> None:
 )
 @click.option(
     "--add-config",
-    metavar="NAME=VALUE,...",
+    type=ListOf("NAME=VALUE"),
     shell_complete=options.config_names("entity"),
     help="The configs to set. Enclose values that contain commas in [brackets].",
 )
-@click.option("--add-config-file", metavar="FILE", help="Set the configs in this properties file.")
+@click.option("--add-config-file", type=FILE, help="Set the configs in this properties file.")
 @click.option(
     "--delete-config",
-    metavar="NAME,...",
+    type=ListOf("NAME"),
     multiple=True,
     shell_complete=options.config_names("entity"),
     help="The configs to restore to their defaults.",

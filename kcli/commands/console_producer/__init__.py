@@ -14,7 +14,8 @@ from collections.abc import Sequence
 import click
 
 from kcli.command_line import options
-from kcli.command_line.options import INT, LONG, GivenOptions
+from kcli.command_line.option_types import ADDRESSES, FILE, INT, LONG, PAIRS, RATE_UNIT, Duration, OptionType, Size
+from kcli.command_line.options import GivenOptions
 from kcli.commands.console_producer import produce
 from kcli.commands.console_producer.request import (
     KAFKA_RETRIES,
@@ -103,7 +104,7 @@ def _explain_values(words: Sequence[str]) -> str:
     ),
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to produce to.")
-@click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
+@click.option("--bootstrap-server", type=ADDRESSES, help=options.BOOTSTRAP_HELP)
 @click.option("--key", metavar="TEXT", help="The key of every record. Default: none.")
 @click.option("--header", metavar="NAME=VALUE", multiple=True, help="A header of every record; repeatable.")
 @click.option(
@@ -113,7 +114,7 @@ def _explain_values(words: Sequence[str]) -> str:
     help="The partition of every record. Default: chosen by the partitioner.",
 )
 @click.option("--value", metavar="TEXT", help="Send one record with this value, instead of reading standard input.")
-@click.option("--file", metavar="FILE", help="Send one record whose value is this whole file.")
+@click.option("--file", type=FILE, help="Send one record whose value is this whole file.")
 @click.option("--null", is_flag=True, help="Send a tombstone (a null value) for --key, to the key's partition.")
 @click.option(
     "--delimiter",
@@ -122,8 +123,7 @@ def _explain_values(words: Sequence[str]) -> str:
 )
 @click.option(
     "--rate",
-    type=records_per_second,
-    metavar="RATE",
+    type=OptionType("RATE", records_per_second, RATE_UNIT),
     help="Send this many records per second, such as 500, 10k or 0.5. Default: no limit.",
 )
 @click.option("--sync", is_flag=True, help="Wait for each record to be acknowledged before sending the next.")
@@ -137,11 +137,10 @@ def _explain_values(words: Sequence[str]) -> str:
 @click.option(
     "--request-required-acks", metavar="ACKS", help="The required acknowledgments (acks): 0, 1, -1 or all. Default: -1."
 )
-@click.option("--batch-size", type=INT, metavar="BYTES", help="The maximum size of a batch. Default: 16384.")
+@click.option("--batch-size", type=Size(INT), help="The maximum size of a batch. Default: 16384.")
 @click.option(
     "--timeout",
-    type=LONG,
-    metavar="MS",
+    type=Duration("ms"),
     help="How long a batch waits for more records (linger.ms). Default: 1000, or 0 with --rate.",
 )
 @click.option(
@@ -150,31 +149,25 @@ def _explain_values(words: Sequence[str]) -> str:
     metavar="N",
     help=f"The maximum number of retries per batch. Default: {RETRIES}, or {KAFKA_RETRIES} in Kafka's syntax.",
 )
-@click.option("--retry-backoff-ms", type=LONG, metavar="MS", help="The backoff before a retry. Default: 100.")
+@click.option("--retry-backoff-ms", type=Duration("ms"), help="The backoff before a retry. Default: 100.")
 @click.option(
     "--request-timeout-ms",
-    type=INT,
-    metavar="MS",
+    type=Duration("ms", INT),
     help="The request timeout. Default: 1500, or at least 30000 with kcli produce.",
 )
-@click.option(
-    "--max-block-ms", type=LONG, metavar="MS", help="How long to wait for metadata or memory. Default: 60000."
-)
+@click.option("--max-block-ms", type=Duration("ms"), help="How long to wait for metadata or memory. Default: 60000.")
 @click.option(
     "--max-memory-bytes",
-    type=LONG,
-    metavar="BYTES",
+    type=Size(LONG),
     help="The buffer size for unsent records (buffer.memory). Default: 33554432.",
 )
-@click.option("--metadata-expiry-ms", type=LONG, metavar="MS", help="How often to refresh metadata. Default: 300000.")
-@click.option(
-    "--socket-buffer-size", type=INT, metavar="BYTES", help="The TCP send buffer size. Default: the system's."
-)
-@click.option("--max-partition-memory-bytes", type=INT, metavar="BYTES", help="Deprecated: --batch-size.")
+@click.option("--metadata-expiry-ms", type=Duration("ms"), help="How often to refresh metadata. Default: 300000.")
+@click.option("--socket-buffer-size", type=Size(INT), help="The TCP send buffer size. Default: the system's.")
+@click.option("--max-partition-memory-bytes", type=Size(INT), help="Deprecated: --batch-size.")
 @click.option(
     "--reader-property",
     multiple=True,
-    metavar="KEY=VALUE",
+    type=PAIRS,
     shell_complete=options.config_names("reader"),
     help="A line reader property; repeatable: "
     "parse.key, key.separator (a tab), parse.headers, headers.delimiter (a tab), "
@@ -204,7 +197,7 @@ def _explain_values(words: Sequence[str]) -> str:
 )
 @click.option("--skip-message-on-error", is_flag=True, help="Skip invalid lines instead of stopping.")
 @click.option("--print-offsets", is_flag=True, help="Report the partition and offset of each record that was sent.")
-@click.option("--reader-config", metavar="FILE", help="A file of line reader properties.")
+@click.option("--reader-config", type=FILE, help="A file of line reader properties.")
 @click.option(
     "--line-reader",
     metavar="CLASS",
@@ -214,18 +207,18 @@ def _explain_values(words: Sequence[str]) -> str:
 @click.option(
     "--command-property",
     multiple=True,
-    metavar="KEY=VALUE",
+    type=PAIRS,
     shell_complete=options.config_names("client"),
     help="A producer config; repeatable.",
 )
 @click.option(
     "--command-config",
-    metavar="FILE",
+    type=FILE,
     help="A producer properties file, for example with authentication and TLS configs.",
 )
-@click.option("--property", "old_property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --reader-property.")
-@click.option("--producer-property", multiple=True, metavar="KEY=VALUE", help="Deprecated: --command-property.")
-@click.option("--producer.config", "producer_config", metavar="FILE", help="Deprecated: --command-config.")
+@click.option("--property", "old_property", multiple=True, type=PAIRS, help="Deprecated: --reader-property.")
+@click.option("--producer-property", multiple=True, type=PAIRS, help="Deprecated: --command-property.")
+@click.option("--producer.config", "producer_config", type=FILE, help="Deprecated: --command-config.")
 @options.dry_run
 @options.yes
 @options.output

@@ -12,6 +12,7 @@ from kcli.client.connection import Connection
 from kcli.client.consumer.shares.acquired_records import ACCEPT, REJECT, RELEASE
 from kcli.client.consumer.shares.share_configs import ShareConfig
 from kcli.command_line import options
+from kcli.command_line.option_types import ADDRESSES, FILE
 from kcli.command_line.options import GivenOptions
 from kcli.commands.console_share_consumer import reader
 from kcli.errors import UsageError
@@ -81,7 +82,7 @@ def check_options(given: GivenOptions) -> None:
     ),
 )
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="The topic to consume.")
-@click.option("--bootstrap-server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP)
+@click.option("--bootstrap-server", type=ADDRESSES, help=options.BOOTSTRAP_HELP)
 @click.option(
     "--group",
     metavar="GROUP",
@@ -97,7 +98,7 @@ def check_options(given: GivenOptions) -> None:
 @click.option("--reject-message-on-error", is_flag=True, help="Reject records that cannot be printed, and continue.")
 @shared.printing_options("One of Kafka's formatters.", more="print.delivery, ")
 @shared.client
-@click.option("--consumer-config", metavar="FILE", help="Deprecated: --command-config.")
+@click.option("--consumer-config", type=FILE, help="Deprecated: --command-config.")
 @click.option("--enable-systest-events", is_flag=True, help="Print shutdown_complete at the end.")
 @options.presented
 @options.gathered(formats=FormatOptions, printing=PrintingOptions, request=ShareConsumerRequest)

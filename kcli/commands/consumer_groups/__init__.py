@@ -8,6 +8,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.option_types import ListOf, OptionType
 from kcli.command_line.options import GivenOptions
 from kcli.commands.consumer_groups.subcommands import SUBCOMMANDS
 from kcli.errors import Failure, UsageError
@@ -75,7 +76,7 @@ ACTIONS = {
         shared.ValidateRequest,
         schema="validate-regex",
         ignored=(*_ANYWHERE, "all-groups", "group", "topic"),
-        metavar="REGEX",
+        value_type=OptionType("REGEX"),
     ),
 }
 NO_EXECUTE = (
@@ -153,6 +154,7 @@ def _check_reset(given_options: GivenOptions) -> None:
     "type_",
     cls=options.OptionalValue,
     bare="",
+    type=ListOf(),
     metavar="[TYPE,...]",
     help="Show types, or filter by these types: classic, consumer.",
 )

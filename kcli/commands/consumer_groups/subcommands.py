@@ -13,6 +13,7 @@ from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
 from kcli.command_line import dry_runs, options, prompts, unknown
 from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
+from kcli.command_line.option_types import ListOf
 from kcli.errors import BrokerError, Failure, UsageError
 from kcli.groups import lookup
 from kcli.groups.changes import JOURNAL, CommittedOffsets, by_group
@@ -75,6 +76,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
 @click.argument("target", metavar="TO", shell_complete=options.group_names)
 @click.option(
     "--topic",
+    type=ListOf(),
     metavar="TOPIC[:0,1]",
     multiple=True,
     shell_complete=options.topic_names,

@@ -10,6 +10,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.option_types import Duration
 from kcli.command_line.options import GivenOptions
 from kcli.commands.delegation_tokens import tokens
 from kcli.report import Report
@@ -78,8 +79,7 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
 )
 @click.option(
     "--max-life-time-period",
-    type=options.LONG,
-    metavar="MS",
+    type=Duration("ms"),
     help="The maximum lifetime; -1: the brokers' limit.",
 )
 @_principals("--renewer-principal", "A principal that may renew the token")
@@ -88,14 +88,12 @@ def _principals(name: str, text: str) -> Callable[[options.Body], options.Body]:
 @click.option("--token-id", metavar="ID", help="Instead of --hmac: the id of a token that this user may describe.")
 @click.option(
     "--renew-time-period",
-    type=options.LONG,
-    metavar="MS",
+    type=Duration("ms"),
     help="The time until expiry; -1: the brokers' default.",
 )
 @click.option(
     "--expiry-time-period",
-    type=options.LONG,
-    metavar="MS",
+    type=Duration("ms"),
     help="The time until expiry; -1: immediately.",
 )
 @options.dry_run

@@ -9,6 +9,7 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
+from kcli.command_line.option_types import Duration
 from kcli.command_line.options import GivenOptions
 from kcli.commands.doctor.examination import DoctorRequest, examine_cluster
 from kcli.doctor import plan
@@ -51,7 +52,7 @@ def complete_check(ctx: click.Context, param: click.Parameter, incomplete: str) 
 @click.option("--list", "listing", is_flag=True, help="List all checks without connecting to a cluster.")
 @click.option(
     "--interval",
-    type=click.IntRange(1),
+    type=Duration("seconds", click.IntRange(1)),
     metavar="SECONDS",
     help="Check twice, this many seconds apart, to detect stalled consumer groups and (from 3600) growing disk usage.",
 )

@@ -5,6 +5,7 @@ import click
 from kcli.cluster import node_configs
 from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
+from kcli.command_line.option_types import BYTE_RATE_TEXT
 from kcli.commands.hosts.description_file import file_option, read_cluster
 from kcli.commands.hosts.plan.description import choose_hosts
 from kcli.commands.hosts.plan.lost_partitions import partitions_on
@@ -20,7 +21,7 @@ EXAMPLES = """
 
 @click.command(cls=argparse4j.Tool, examples=EXAMPLES)
 @click.argument("name", metavar="HOST")
-@click.option("--throttle", metavar="BYTES/S", help="Replication throttle: 5000000, 50MB, 1GiB/s.")
+@click.option("--throttle", type=BYTE_RATE_TEXT, help="Replication throttle: 5000000, 50MB, 1GiB/s.")
 @options.dry_run
 @options.yes
 @file_option

@@ -7,7 +7,8 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
-from kcli.command_line.options import LONG, GivenOptions
+from kcli.command_line.option_types import Duration, ListOf
+from kcli.command_line.options import GivenOptions
 from kcli.commands.jmx import render
 from kcli.commands.jmx.sampling import sample_metrics
 from kcli.errors import UsageError
@@ -40,7 +41,7 @@ def check_options(given: GivenOptions) -> None:
     multiple=True,
     help="The names of MBeans, with * and ? as wildcards; repeatable. Default: all.",
 )
-@click.option("--attributes", metavar="NAME,...", help="Only these attributes. Default: all.")
+@click.option("--attributes", type=ListOf("NAME"), help="Only these attributes. Default: all.")
 @click.option(
     "--one-time",
     cls=options.OptionalValue,
@@ -51,8 +52,7 @@ def check_options(given: GivenOptions) -> None:
 )
 @click.option(
     "--reporting-interval",
-    type=LONG,
-    metavar="MS",
+    type=Duration("ms"),
     default=2000,
     help="The interval between reports; -1: only one. Default: 2000.",
 )

@@ -7,6 +7,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.option_types import ListOf
 from kcli.command_line.options import GivenOptions
 from kcli.commands.log_dirs.disk_usage import UsageRequest
 from kcli.report import Report
@@ -43,11 +44,11 @@ def check_options(given: GivenOptions) -> None:
 )
 @click.option(
     "--topic-list",
-    metavar="TOPIC,...",
+    type=ListOf("TOPIC"),
     shell_complete=options.topic_names,
     help="With --describe: only these topics. Default: all.",
 )
-@click.option("--broker-list", metavar="ID,...", help="With --describe: only these brokers. Default: all.")
+@click.option("--broker-list", type=ListOf("ID"), help="With --describe: only these brokers. Default: all.")
 @options.connection(defaults=CLIENT_ID)
 @options.output
 @options.dispatched

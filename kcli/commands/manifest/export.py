@@ -9,6 +9,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.option_types import FILE
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
 from kcli.commands.manifest.plan.update import Update
@@ -82,7 +83,7 @@ def check_options(given: options.GivenOptions) -> None:
     help="Export only the configs of these groups.",
 )
 @click.option("--with-brokers", is_flag=True, help="Also export dynamic broker configs and feature levels.")
-@click.option("--update", metavar="FILE", help="Update this manifest to match the cluster, preserving its comments.")
+@click.option("--update", type=FILE, help="Update this manifest to match the cluster, preserving its comments.")
 @options.connection
 @options.output
 def export(

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import click
 
 from kcli.command_line import argparse4j, options
+from kcli.command_line.option_types import DIRECTORY, FILE
 from kcli.command_line.options import GivenOptions
 from kcli.commands.metadata_shell.browsing import browse_metadata
 from kcli.errors import UsageError
@@ -26,13 +27,11 @@ def check_options(given_options: GivenOptions) -> None:
 
 
 @click.command(cls=argparse4j.Tool, check=check_options, examples=EXAMPLES)
-@click.option(
-    "--snapshot", "-s", metavar="FILE", help="A snapshot (.checkpoint) or a segment (.log) of the metadata log."
-)
+@click.option("--snapshot", "-s", type=FILE, help="A snapshot (.checkpoint) or a segment (.log) of the metadata log.")
 @click.option(
     "--directory",
     "-d",
-    metavar="DIR",
+    type=DIRECTORY,
     help="The log directory of a node, which may be running. Default: the local cluster's.",
 )
 @click.argument("words", metavar="[COMMAND [PATH...]]", nargs=-1)

@@ -5,6 +5,7 @@ import os
 import click
 
 from kcli.command_line import options
+from kcli.command_line.option_types import FILE
 from kcli.commands.perf import render
 from kcli.commands.perf.max_rate.curve import draw_curve
 from kcli.commands.perf.max_rate.render import search_text
@@ -22,8 +23,8 @@ LATENCY_BARS = ("avg", "p50", "p90", "p95", "p99", "p999", "max")
 
 
 @click.command(cls=options.Tool, examples="kcli perf compare run1.json run2.json")
-@click.argument("first", metavar="FILE")
-@click.argument("second", metavar="FILE")
+@click.argument("first", type=FILE, metavar="FILE")
+@click.argument("second", type=FILE, metavar="FILE")
 @options.output
 def compare(first: str, second: str) -> Report:
     """Compare two runs or two searches: show ratios, and whether the differences are larger than the noise."""
@@ -53,8 +54,8 @@ def compare(first: str, second: str) -> Report:
 
 
 @click.command(cls=options.Tool, examples="kcli perf plot run1.json\nkcli perf plot run1.json --png run1.png")
-@click.argument("file", metavar="FILE")
-@click.option("--png", metavar="FILE", help="Save the plot to this file. Requires matplotlib.")
+@click.argument("file", type=FILE, metavar="FILE")
+@click.option("--png", type=FILE, help="Save the plot to this file. Requires matplotlib.")
 def plot(file: str, png: str | None) -> None:
     """Plot a run's throughput and latency, or the curve of a search, on the terminal or as a PNG."""
     run = load_result(file)

@@ -7,7 +7,7 @@ import click
 from kcli import guard
 from kcli.client.connection import Connection
 from kcli.command_line import options
-from kcli.command_line.options import INT, LONG
+from kcli.command_line.option_types import INT, LONG, RecordCount, Size
 from kcli.errors import UsageError
 from kcli.perf import disk_check, limit_options, payloads, target_topics
 from kcli.perf.disk_use import Room, Writing
@@ -45,12 +45,10 @@ def load_options(latency: str, run: str = "the run") -> options.Decorator:
     return options.together(
         click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help=topic_help),
         click.option(
-            "--num-records", type=LONG, metavar="N", help=f"The number of records in {run}. Default: {RECORDS}."
+            "--num-records", type=RecordCount(LONG), help=f"The number of records in {run}. Default: {RECORDS}."
         ),
         limit_options.limits(latency, run),
-        click.option(
-            "--record-size", type=INT, default=RECORD_BYTES, metavar="BYTES", help=f"Default: {RECORD_BYTES}."
-        ),
+        click.option("--record-size", type=Size(INT), default=RECORD_BYTES, help=f"Default: {RECORD_BYTES}."),
         options.yes,
     )
 

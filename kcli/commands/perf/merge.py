@@ -6,6 +6,7 @@ import click
 import orjson
 
 from kcli.command_line import options
+from kcli.command_line.option_types import FILE
 from kcli.commands.perf import merging
 from kcli.commands.perf.stored_results import STDIN, load_results
 from kcli.errors import Failure, UsageError
@@ -19,7 +20,7 @@ EXAMPLES = """
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
-@click.argument("files", metavar="FILE...", nargs=-1)
+@click.argument("files", type=FILE, metavar="FILE...", nargs=-1)
 @options.output
 def merge(files: tuple[str, ...]) -> Report:
     """Merge concurrent runs from several machines into one JSON result.

@@ -7,6 +7,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model.moves import ReassignmentPlan
 from kcli.command_line import options
+from kcli.command_line.option_types import FILE
 from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.reassignments.journal import JOURNAL
 from kcli.reassignments.rules.entries import plan_of
@@ -25,7 +26,7 @@ EXAMPLES = """
 
 
 @click.command(cls=options.Tool, examples=EXAMPLES)
-@click.argument("file", metavar="PLAN")
+@click.argument("file", type=FILE, metavar="PLAN")
 @options.dry_run
 @options.yes
 @with_apply_options

@@ -8,6 +8,7 @@ import click
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.command_line import options
+from kcli.command_line.option_types import SIZE_TEXT, ListOf
 from kcli.command_line.progress import ProgressLine
 from kcli.commands.reassign_partitions import disks
 from kcli.commands.reassign_partitions.plan_input import wait_for_other_moves
@@ -119,6 +120,7 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
 @click.option("--disks", is_flag=True, help="Balance only the log directories within each broker (JBOD).")
 @click.option(
     "--max-bytes",
+    type=SIZE_TEXT,
     metavar="BYTES",
     callback=number_callback(parse_rate, minimum=0, expected="a number of bytes", examples="500MB, 200GB or 2TiB"),
     help="The maximum amount of data to copy, such as 200GB or 2TiB.",
@@ -138,14 +140,14 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
 )
 @click.option(
     "--exclude-brokers",
-    metavar="ID,...",
+    type=ListOf("ID"),
     multiple=True,
     callback=_parse_brokers,
     help="Do not move replicas or leaders to or from these brokers.",
 )
 @click.option(
     "--to",
-    metavar="ID,...",
+    type=ListOf("ID"),
     multiple=True,
     callback=_parse_brokers,
     help="Copy only to these brokers, such as new ones.",

@@ -7,6 +7,7 @@ after N reports. The exit code is 1 if replicas differ.
 import click
 
 from kcli.command_line import options
+from kcli.command_line.option_types import ADDRESSES, FILE, INT, PAIRS, Duration, Size
 from kcli.command_line.options import GivenOptions
 from kcli.commands.replica_verification.verification import VerificationRequest, verify_replicas
 from kcli.errors import UsageError
@@ -35,9 +36,7 @@ def check_options(given_options: GivenOptions) -> None:
     spellings=options.Spellings(old={"--topic-white-list": "--topics-include"}),
     kafka=options.KafkaTool(purpose=PURPOSE),
 )
-@click.option(
-    "--broker-list", "--bootstrap-server", "bootstrap_server", metavar="HOST:PORT,...", help=options.BOOTSTRAP_HELP
-)
+@click.option("--broker-list", "--bootstrap-server", "bootstrap_server", type=ADDRESSES, help=options.BOOTSTRAP_HELP)
 @click.option(
     "--topics-include",
     metavar="REGEX",
@@ -52,27 +51,23 @@ def check_options(given_options: GivenOptions) -> None:
     metavar="TIMESTAMP",
     help="Start at this timestamp in ms; -1: latest, -2: earliest.",
 )
-@click.option(
-    "--fetch-size", type=options.INT, default=1 << 20, metavar="BYTES", help="The maximum fetch size for each replica."
-)
+@click.option("--fetch-size", type=Size(INT), default=1 << 20, help="The maximum fetch size for each replica.")
 @click.option(
     "--max-wait-ms",
-    type=options.INT,
+    type=Duration("ms", INT),
     default=1000,
-    metavar="MS",
     help="The maximum time that a fetch waits for records.",
 )
 @click.option(
     "--report-interval-ms",
-    type=options.LONG,
+    type=Duration("ms"),
     default=30_000,
-    metavar="MS",
     help="The interval between reports. Default: 30000.",
 )
 @click.option("--once", is_flag=True, help="Compare all existing records, from the beginning or from --time, and exit.")
 @click.option("--rounds", type=click.IntRange(1), metavar="N", help="Exit after N reports.")
-@click.option("--command-config", metavar="FILE", help="Client properties file.")
-@click.option("--command-property", metavar="KEY=VALUE", multiple=True, help="One client property; repeatable.")
+@click.option("--command-config", type=FILE, help="Client properties file.")
+@click.option("--command-property", type=PAIRS, multiple=True, help="One client property; repeatable.")
 @options.output
 @options.gathered(request=VerificationRequest)
 def command(

@@ -14,7 +14,7 @@ from kcli.commands.schemas import plan
 from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.records.registry import AVRO, LATEST, Reference, RegistryError, Schema, SchemaVersion
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
-from kcli.records.registry.completed_subjects import subject_names
+from kcli.records.registry.completed_subjects import reference_subjects, subject_names
 from kcli.records.registry.directory import DirectoryReader
 from kcli.records.registry.discovery import readable_registry, require_registry
 from kcli.records.registry.subjects import context_of, qualified
@@ -111,7 +111,7 @@ def schema_file(*, required: bool = True) -> options.Decorator:
             click.option(
                 "--reference",
                 metavar="NAME=SUBJECT[@N]",
-                shell_complete=subject_names,
+                shell_complete=reference_subjects,
                 multiple=True,
                 help="A schema that FILE refers to as NAME (an Avro type, an import or a $ref); repeatable. Default: "
                 "the matching references of the subject's latest version.",

@@ -8,6 +8,7 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
+from kcli.command_line.option_types import SIZE_TEXT
 from kcli.commands.sql.request import SqlRequest, run_sql
 from kcli.records.ranges import options as range_options
 
@@ -46,12 +47,12 @@ EXAMPLES = """
     is_flag=True,
     help="Stop reading one minute after a time range. This is faster, but misses records that arrived later.",
 )
-@click.option("--max-size", metavar="SIZE", help="Reject statements that would read more than this, such as 500MB.")
+@click.option("--max-size", type=SIZE_TEXT, help="Reject statements that would read more than this, such as 500MB.")
 @range_options.limit_rate
 @click.option(
-    "--memory", metavar="SIZE", help="The memory limit; additional data spills to temporary files. Default: 1GB."
+    "--memory", type=SIZE_TEXT, help="The memory limit; additional data spills to temporary files. Default: 1GB."
 )
-@click.option("--max-temp-size", metavar="SIZE", help="The size limit for temporary files, such as 10GB.")
+@click.option("--max-temp-size", type=SIZE_TEXT, help="The size limit for temporary files, such as 10GB.")
 @click.option("--read-only", is_flag=True, help="Allow only queries, and no access to files.")
 # The monitor shows standard error to its user, and learns of a lack of memory from the exit code.
 @click.option("--for-monitor", is_flag=True, hidden=True)

@@ -9,6 +9,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import argparse4j, options
+from kcli.command_line.option_types import FILE, ISO_DURATION, TIME, ListOf
 from kcli.command_line.options import GivenOptions
 from kcli.commands.streams_application_reset.reset import ResetRequest, reset_application
 from kcli.errors import UsageError
@@ -47,19 +48,19 @@ def check_options(given: GivenOptions) -> None:
 )
 @click.option(
     "--input-topics",
-    metavar="TOPIC,...",
+    type=ListOf("TOPIC"),
     shell_complete=options.topic_names,
     help="The input topics. By default, they are reset to the earliest offset.",
 )
 @click.option(
     "--intermediate-topics",
-    metavar="TOPIC,...",
+    type=ListOf("TOPIC"),
     shell_complete=options.topic_names,
     help="Topics to reset to the latest offset. Deprecated.",
 )
 @click.option(
     "--internal-topics",
-    metavar="TOPIC,...",
+    type=ListOf("TOPIC"),
     shell_complete=options.topic_names,
     help="Delete only these internal topics. Default: all.",
 )
@@ -67,9 +68,9 @@ def check_options(given: GivenOptions) -> None:
 @click.option("--to-latest", is_flag=True, help="Reset the input topics to the latest offset.")
 @click.option("--to-offset", type=options.LONG, metavar="N", help="Reset the input topics to this offset.")
 @click.option("--shift-by", type=options.LONG, metavar="N", help="Shift the offsets by N, which can be negative.")
-@click.option("--to-datetime", metavar="TIME", help="Reset to this time: YYYY-MM-DDTHH:mm:SS.sss, or -1h, now.")
-@click.option("--by-duration", metavar="PnDTnHnMnS", help="Reset to this duration before now.")
-@click.option("--from-file", metavar="FILE", help="Reset to the offsets in a CSV file: topic,partition,offset.")
+@click.option("--to-datetime", type=TIME, help="Reset to this time: YYYY-MM-DDTHH:mm:SS.sss, or -1h, now.")
+@click.option("--by-duration", type=ISO_DURATION, help="Reset to this duration before now.")
+@click.option("--from-file", type=FILE, help="Reset to the offsets in a CSV file: topic,partition,offset.")
 @click.option(
     "--force",
     is_flag=True,

@@ -6,6 +6,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options, unknown
+from kcli.command_line.option_types import Duration
 from kcli.commands.transactions import render
 from kcli.commands.transactions.queries import IDS, Failed, explain_failure, producers_of
 from kcli.errors import BrokerError
@@ -17,9 +18,8 @@ from kcli_protocol.errors import ErrorCode
 @click.command("list", cls=argparse4j.Tool, examples="kcli transactions list --duration-filter 60000")
 @click.option(
     "--duration-filter",
-    type=options.LONG,
+    type=Duration("ms"),
     default=-1,
-    metavar="MS",
     help="Only transactions that have been open for longer than this.",
 )
 @click.option(

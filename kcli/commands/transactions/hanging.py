@@ -10,6 +10,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.transactions import Transaction, TransactionListing
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options, unknown
+from kcli.command_line.option_types import INT, Duration
 from kcli.commands.transactions import render
 from kcli.commands.transactions.queries import IDS, Failed
 from kcli.errors import BrokerError, Failure
@@ -24,14 +25,13 @@ UNCERTAIN = "cannot determine whether open transactions are hanging, because the
 
 
 @click.command("find-hanging", cls=argparse4j.Tool, examples="kcli transactions find-hanging --broker-id 0")
-@click.option("--broker-id", type=options.INT, metavar="N", help="Search the partitions of this broker.")
+@click.option("--broker-id", type=INT, metavar="N", help="Search the partitions of this broker.")
 @click.option("--topic", metavar="TOPIC", shell_complete=options.topic_names, help="Search this topic.")
-@click.option("--partition", type=options.INT, metavar="N", help="Search this partition of the topic.")
+@click.option("--partition", type=INT, metavar="N", help="Search this partition of the topic.")
 @click.option(
     "--max-transaction-timeout",
-    type=options.INT,
+    type=Duration("minutes", INT),
     default=TIMEOUT_MINUTES,
-    metavar="MINUTES",
     help=f"The maximum transaction timeout. Default: {TIMEOUT_MINUTES}.",
 )
 @argparse4j.connection

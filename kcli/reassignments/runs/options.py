@@ -8,6 +8,7 @@ from typing import TypeVar
 import click
 
 from kcli.client.model.moves import RunLimits
+from kcli.command_line.option_types import BYTE_RATE_TEXT, SIZE_TEXT, Duration
 from kcli.command_line.options import together
 from kcli.errors import UsageError
 from kcli.reassignments.journal import AUTO
@@ -45,7 +46,7 @@ def number_callback(
 PACE_OPTIONS = (
     click.option(
         "--throttle",
-        metavar="BYTES/S",
+        type=BYTE_RATE_TEXT,
         help=f"Replication throttle, such as 5000000 or 50MB; '{AUTO}' adapts to replica lag; '{NO_THROTTLE}'.",
     ),
     click.option(
@@ -62,6 +63,7 @@ PACE_OPTIONS = (
     ),
     click.option(
         "--max-moving-bytes",
+        type=SIZE_TEXT,
         metavar="BYTES",
         help="Maximum total size of concurrent reassignments, such as 10GiB. A larger partition moves alone.",
     ),
@@ -80,15 +82,13 @@ PACE_OPTIONS = (
     ),
     click.option(
         "--broker-timeout",
-        type=click.IntRange(1),
-        metavar="MS",
+        type=Duration("ms", click.IntRange(1)),
         help=f"How long a reassignment may wait for a broker, the cluster or disk space. Default: {BROKER_TIMEOUT_MS}.",
     ),
     click.option(
         "--interval",
-        type=click.IntRange(1),
+        type=Duration("ms", click.IntRange(1)),
         default=INTERVAL_MS,
-        metavar="MS",
         help=f"How often to poll the cluster. Default: {INTERVAL_MS}.",
     ),
 )

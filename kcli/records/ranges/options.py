@@ -7,6 +7,7 @@ import click
 from kcli.clock import wall_clock_ms
 from kcli.command_line import cluster_names, confirmation, options
 from kcli.command_line.callers import Caller
+from kcli.command_line.option_types import PAST_TIME, RATE_TEXT, TIME
 from kcli.errors import ConfigurationError
 from kcli.printing import print_message
 from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
@@ -17,9 +18,9 @@ LARGE_BYTES = 1_000_000_000  # a user at a terminal must confirm a larger read
 SINCE_WORDS = {"earliest": None, "latest": (1 << 63) - 1}  # no record is newer than the maximum timestamp
 
 since = click.option(
-    "--since", metavar="TIME", help=f"Start at the first record at or after this time: {timestamps.EXAMPLES}."
+    "--since", type=PAST_TIME, help=f"Start at the first record at or after this time: {timestamps.EXAMPLES}."
 )
-until = click.option("--until", metavar="TIME", help="Stop before the first record at or after this time.")
+until = click.option("--until", type=TIME, help="Stop before the first record at or after this time.")
 last = click.option("--last", type=options.LONG, metavar="N", help="Only the last N records of each partition.")
 bounds = options.together(since, until, last)
 from_offset = click.option(
@@ -43,7 +44,7 @@ filters = options.together(
     click.option("--header", metavar="NAME=VALUE", multiple=True, help="Only records with this header; repeatable."),
 )
 limit_rate = click.option(
-    "--limit-rate", metavar="RATE", help="Limit throughput to this many bytes per second, such as 20MB."
+    "--limit-rate", type=RATE_TEXT, help="Limit throughput to this many bytes per second, such as 20MB."
 )
 
 

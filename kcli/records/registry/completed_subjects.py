@@ -22,9 +22,12 @@ def subject_names(ctx: click.Context, param: click.Parameter, incomplete: str) -
         return readable_registry(connection._replace(configs={**connection.configs, **address})).subjects()
 
     name, equals, beginning = incomplete.rpartition("=")
-    if "=" in (param.metavar or "") and not equals:
-        return []
     return [f"{name}{equals}{subject}" for subject in completed_names.complete(ctx, beginning, subjects)]
+
+
+def reference_subjects(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
+    """Complete the subject of NAME=SUBJECT."""
+    return subject_names(ctx, param, incomplete) if "=" in incomplete else []
 
 
 def subjects_or_files(ctx: click.Context, param: click.Parameter, incomplete: str) -> "list[CompletionItem]":

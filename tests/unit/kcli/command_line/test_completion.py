@@ -9,6 +9,7 @@ import pytest
 from kcli import cli
 from kcli.client.model.groups import GroupListing
 from kcli.command_line.completion import completions
+from kcli.command_line.option_types import ListOf
 from tests.support.fake_admin.world import World, run
 from tools.reference import command_contexts
 
@@ -123,13 +124,17 @@ NAMED_THING = re.compile(r"(?<![a-z])(topics?|groups?|subject|schema|context|ent
 NO_NAMES = re.compile(r"--(group-(type|protocol|instance-id|remote-assignor)|topic-id|schema-registry)|^partition ")
 
 
+def placeholder(param):
+    return param.metavar or getattr(param.type, "placeholder", None)
+
+
 def test_all_topic_group_schema_and_context_parameters_have_completion() -> None:
     missing = [
         f"{name}: {description}"
         for name, context in command_contexts()
         for param in context.command.params
-        if NAMED_THING.search(description := f"{max(param.opts, key=len)} {param.metavar}")
-        and param.type is click.STRING
+        if NAMED_THING.search(description := f"{max(param.opts, key=len)} {placeholder(param)}")
+        and (param.type is click.STRING or isinstance(param.type, ListOf))
         and not (NO_NAMES.search(description) or param._custom_shell_complete)
     ]
     assert missing == []

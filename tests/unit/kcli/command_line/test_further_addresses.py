@@ -4,7 +4,7 @@ import click
 import pytest
 
 from kcli.command_line import further_addresses
-from kcli.command_line.jopt_simple import ADDRESSES_METAVAR
+from kcli.command_line.option_types import ADDRESSES
 from tests.support.running.parsing import is_own_syntax, parse
 from tools.reference import command_contexts
 
@@ -143,14 +143,14 @@ def test_the_name_of_the_cluster_resource_may_follow_its_flag():
     assert parse(line.format("prod")).err == "'prod' is not a valid argument here\n--cluster takes no value.\n"
 
 
-def test_the_tables_and_the_metavar_fit_the_commands():
+def test_the_tables_and_the_type_fit_the_commands():
     params = [param for _, context in command_contexts() for param in context.command.params]
     spellings = {spelled for param in params for spelled in param.opts}
     assert (
         further_addresses.UNLIKE_ADDRESSES | {f"--{flag}" for flag in further_addresses.INSTEAD_OF_NAMES} <= spellings
     )
     options = [param for param in params if isinstance(param, click.Option) and "bootstrap" in "".join(param.opts)]
-    assert {option.metavar for option in options} == {ADDRESSES_METAVAR}
+    assert {option.type for option in options} == {ADDRESSES}
 
 
 @pytest.mark.parametrize(

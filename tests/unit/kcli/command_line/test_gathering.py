@@ -12,6 +12,7 @@ import pytest
 from kcli import cli
 from kcli.command_line import options
 from kcli.command_line.conventions import OWN_BEHAVIORS
+from kcli.command_line.option_types import parser_of
 from kcli.command_line.options import GATHERED
 from kcli.commands.configs.plan import DEFAULTS, SHORT
 from kcli.manifests.initial_manifest import InitialManifest
@@ -115,12 +116,15 @@ def has_type(option, annotation):
     if option.multiple or option.nargs != 1:
         return typing.get_origin(annotation) in (tuple, Sequence)
     types = set(typing.get_args(annotation)) - {NoneType} if isinstance(annotation, UnionType) else {annotation}
-    if getattr(option.type, "func", None) in (options.INT, options.LONG):
+    parse = parser_of(option)
+    if parse in (options.INT, options.LONG):
         return types == {int}
+    if parse is str:
+        return types == {str}
     plain_types = {
         click.types.BoolParamType: bool,
         click.types.IntParamType: int,
         click.types.FloatParamType: float,
         click.types.StringParamType: str,
     }
-    return all(types == {plain} for param_type, plain in plain_types.items() if isinstance(option.type, param_type))
+    return all(types == {plain} for param_type, plain in plain_types.items() if isinstance(parse, param_type))

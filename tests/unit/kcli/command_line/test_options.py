@@ -9,6 +9,7 @@ import pytest
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
+from kcli.command_line.option_types import PAIRS
 from kcli.command_line.options import GivenOptions
 from kcli.errors import ConfigurationError, Failure, UsageError
 from kcli.report import Report
@@ -27,7 +28,7 @@ def check_options(seen: GivenOptions) -> None:
 @click.option("--text")
 @click.option("--number", type=options.INT)
 @click.option("--many", multiple=True)
-@click.option("--pair", multiple=True, metavar="KEY=VALUE")
+@click.option("--pair", multiple=True, type=PAIRS)
 @click.option("--flag", is_flag=True)
 @click.option("--maybe", cls=options.OptionalValue, bare="bare")
 @click.option("--sure/--not-sure", default=True)
