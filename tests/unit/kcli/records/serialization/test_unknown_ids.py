@@ -12,6 +12,7 @@ from kcli.records.registry import RegistryError
 from kcli.records.serialization import KEY, framing
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli.records.serialization.schema_cache import (
+    MAX_MISSING_BELOW,
     MAX_OWN_VERSIONS,
     MAX_UNKNOWN_SCHEMAS,
     RETRY_AFTER_S,
@@ -27,12 +28,13 @@ DAY_MS = 86_400_000
 COUNT = 2 * MAX_UNKNOWN_SCHEMAS
 LIMITED_REQUESTS = MAX_UNKNOWN_SCHEMAS + 1  # the last is for the topic's subject
 FALSE_KEYS = {
-    "UUIDs": [b"\0\x7f" + random.Random(number).randbytes(14) for number in range(COUNT)],
+    "UUIDs": sorted(b"\0\x7f" + random.Random(number).randbytes(14) for number in range(COUNT)),
     "timestamps": [(1_790_000_000_000 + number * DAY_MS).to_bytes(8) for number in range(COUNT)],
     "longs that begin like small ids": [((1_000 + number) << 24).to_bytes(8) for number in range(COUNT)],
 }
 # They are as long as a timestamp, as a UUID, and as neither.
 AVRO_KEYS = {text: framing.prefix(1) + bytes([2 * len(text)]) + text.encode() for text in ("ab", "a" * 10, "a")}
+SUBJECTS = pytest.mark.parametrize("subject", ["t-key", "shop.OrderKey"])
 
 
 @pytest.fixture(params=AVRO_KEYS)
@@ -41,9 +43,14 @@ def text(request):
 
 
 @pytest.fixture
-def schemas():
+def subject():
+    return "t-key"
+
+
+@pytest.fixture
+def schemas(subject):
     schemas = MemorySchemas()
-    schemas.add("t-key", '"string"')
+    schemas.add(subject, '"string"')
     return schemas
 
 
@@ -52,6 +59,7 @@ def records(request, text):
     return [Record(0, 0, key, None, ()) for key in (*FALSE_KEYS[request.param], AVRO_KEYS[text])]
 
 
+@SUBJECTS
 def test_a_consumer_decodes_the_later_keys(schemas, records, text):
     decoder = RecordDecoder(lambda: schemas)
     *_, decoded = (decoder.key(record.key, (), "t") for record in records)
@@ -66,18 +74,33 @@ def test_longs_that_look_like_small_ids_do_not_hide_later_keys_of_another_size(s
     assert (decoder.key(AVRO_KEYS["a"], (), "t").value, schemas.requests) == ("a", LIMITED_REQUESTS + 1)
 
 
+@SUBJECTS
 def test_a_copy_finds_the_schema_of_the_later_keys(schemas, records):
     source = SourceSchemas(schemas, RecordDecoder(lambda: schemas), lambda warning: None)
     assert [use for record in records for use, _ in source.named_by("t", record)] == [("t", "key", 1)]
     assert schemas.requests <= LIMITED_REQUESTS + 2
 
 
+@SUBJECTS
 def test_a_clone_saves_the_schema_of_the_later_keys(schemas, records, tmp_path):
     notices = []
     copier = SchemaCopier(schemas, LocalCluster(str(tmp_path)), notices.append, is_required=True)
     data = build(records)
     copier.copy_schemas_of([FetchedBatch("t", 0, header(data), memoryview(data), 0)])
     assert (copier.count, len(notices)) == (1, 1)
+
+
+@pytest.mark.parametrize(("first_id", "last_false_id"), [(1, 60_000), (100_001, 120_000)])
+def test_random_numbers_cause_few_lookups_and_do_not_hide_an_id_after_deleted_ones(first_id, last_false_id):
+    real_id = first_id + MAX_MISSING_BELOW - 1
+    schemas = MemorySchemas()
+    schemas.versions = [schemas.add("shop.OrderKey", '"string"')._replace(id=real_id)]
+    false_ids = [*random.Random(1).sample(range(real_id + 1, last_false_id), 5_000), *range(first_id, real_id)]
+    decoder = RecordDecoder(lambda: schemas)
+    for false_id in false_ids:
+        decoder.key((false_id << 24).to_bytes(8), (), "t")
+    assert decoder.key(framing.prefix(real_id) + b"\4ab", (), "t").value == "ab"
+    assert schemas.requests < 2 * MAX_UNKNOWN_SCHEMAS
 
 
 def test_only_the_latest_versions_of_a_subject_are_requested(schemas):
@@ -89,11 +112,11 @@ def test_only_the_latest_versions_of_a_subject_are_requested(schemas):
 def test_a_long_run_learns_of_new_versions(schemas):
     now_s = 0
     unknown_ids = UnknownIds(lambda subject: latest_ids(schemas, subject), lambda: now_s)
-    frame = framing.Frame(2, b"")
-    for _ in range(MAX_UNKNOWN_SCHEMAS):
-        unknown_ids.add("t", KEY, frame)
+    for schema_id in range(2, 2 + MAX_UNKNOWN_SCHEMAS):
+        unknown_ids.add("t", KEY, framing.Frame(schema_id, b""))
+    frame = framing.Frame(COUNT, b"")
     assert unknown_ids.has_too_many_like("t", KEY, frame)
-    schemas.add("t-key", '"int"')
+    schemas.versions.append(schemas.versions[0]._replace(version=2, id=COUNT))
     now_s = RETRY_AFTER_S
     assert not unknown_ids.has_too_many_like("t", KEY, frame)
 
