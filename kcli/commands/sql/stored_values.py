@@ -110,6 +110,11 @@ class StoredValues:
         texts = f"SELECT item->>'$' AS text FROM ({self._items(path)})"
         return int(self._query(f"SELECT count(text) - count(TRY_CAST(text AS {sql_type})) FROM ({texts})")[0])
 
+    def convertible_to_numbers(self, path: Path) -> int:
+        """Return how many values at `path` a numeric column would hold. DuckDB also converts true and "0x1" to 1."""
+        number = """coalesce(json_transform(item, '"DOUBLE"'), json_transform(item, '"BIGINT"'))"""
+        return int(self._query(f"SELECT count({number}) FROM ({self._items(path)})")[0])
+
     def has_huge_integers(self) -> bool:
         """Return whether any record may contain a number too large for BIGINT.
 

@@ -277,6 +277,44 @@ def test_a_field_is_compared_as_a_number_only_if_all_its_values_are_numbers(topi
     assert topic.query("SELECT max(TRY_CAST(value.amount AS DOUBLE)), count(value.amount) FROM t") == [(100.25, 4)]
 
 
+@pytest.mark.parametrize(
+    ("condition", "ids"),
+    [
+        ("value.id = 3", [3]),
+        ("t.value.id IN (1, 3, -2)", [1, 3]),
+        ("(3.0 = value['id'] OR value.ID = 1) AND value.id > 2", [3]),
+    ],
+)
+def test_equality_with_a_number_needs_no_cast(topic, condition, ids):
+    topic.write_json(*({"id": content} for content in (1, "A-2", 3, None, [3])))
+    assert topic.query(f"SELECT value.id FROM t WHERE {condition} ORDER BY 1") == [(number,) for number in ids]
+    assert topic.warnings == []
+
+
+def test_equality_with_a_number_finds_the_numbers_of_a_union_with_strings(topic):
+    topic.write(record(id=["long", "string"]), {"id": 2**53}, {"id": "A-2"}, {"id": 2**53 + 1})
+    assert topic.query(f"SELECT value.id FROM t WHERE value.id = {2**53 + 1}") == [(2**53 + 1,)]
+    with pytest.raises(Failure, match=r"value\.id of t has mixed types"):
+        topic.write(record(id=["long", "string"]), {"id": "3"}).query("SELECT 1 FROM t WHERE value.id = 3")
+
+
+@pytest.mark.parametrize(
+    ("other_id", "rest"),
+    [
+        ("A-2", "WHERE value.id <> 3"),
+        ("A-2", "WHERE value.id NOT IN (3)"),
+        ("A-2", "WHERE value.id = 3 OR partition = 0"),
+        ("A-2", "WHERE value.id = 3 UNION ALL SELECT value.id FROM t"),
+        ("A-2", "WHERE 3 IN (value.id, 3)"),
+        (True, "WHERE value.id = 1"),
+        ("0x1", "WHERE value.id = 1"),
+    ],
+)
+def test_equality_needs_a_cast_if_the_other_values_could_reach_the_result(topic, other_id, rest):
+    with pytest.raises(Failure, match=r"value\.id of t has mixed types"):
+        topic.write_json({"id": 1}, {"id": other_id}, {"id": 3}).query(f"SELECT value.id FROM t {rest}")
+
+
 def test_numbers_beside_a_string_are_not_added_up(topic, duck):
     with pytest.raises(Failure, match=r"value of t has mixed types"):
         topic.write_json(9, 10, "n/a").query("SELECT sum(value) FROM t")
