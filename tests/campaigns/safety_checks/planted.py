@@ -1271,6 +1271,22 @@ RECORD_FORMATS = (
         tests=("tests/unit/kcli/commands/console_producer/test_schema_check.py",),
     ),
     GuardBug(
+        name="edits-without-a-registry-are-ignored",
+        file="kcli/commands/console_producer/schema_check.py",
+        old="if checksums.has_other_decoded_value(",
+        new="if False and checksums.has_other_decoded_value(",
+        harm="without a registry, the producer stores the old bytes of an edited Avro record",
+        tests=("tests/unit/kcli/commands/console_producer/test_schema_check.py",),
+    ),
+    GuardBug(
+        name="raw-edits-are-ignored",
+        file="kcli/commands/console_producer/schema_check.py",
+        old="if data is not None and checksums.has_other_bytes(",
+        new="if False and checksums.has_other_bytes(",
+        harm="the producer stores the decoded field of a line whose bytes were edited",
+        tests=("tests/unit/kcli/commands/console_producer/test_schema_check.py",),
+    ),
+    GuardBug(
         name="losses-are-stored",
         file="kcli/commands/console_producer/encoding.py",
         old="partial(_reject_loss, number, part, printed)",

@@ -9,7 +9,8 @@ import pytest
 from kcli.errors import Failure
 from kcli.records.registry import JSON
 from kcli.records.serialization import Notation, framing
-from kcli.records.serialization.formats import Format
+from kcli.records.serialization.encoder import schema_encoder
+from kcli.records.serialization.formats import AUTOMATIC, Format
 from kcli_protocol.records.batch import Record
 from tests.support.running.record_lines import consumed_lines, produced_records, saved_registry
 from tests.support.sample_data.memory_schemas import MemorySchemas
@@ -151,3 +152,62 @@ def test_an_edit_of_the_decoded_field_is_sent(fields):
     line = json.dumps({"offset": 0, "value_decoded": [2], **fields}).encode()
     (record,), _ = produced_records([line], "--key-format json --value-format json")
     assert record.value == b"[2]"
+
+
+def changed(line, *, without=(), **fields):
+    return json.dumps(
+        {name: item for name, item in (json.loads(line) | fields).items() if name not in without}
+    ).encode()
+
+
+@pytest.mark.parametrize("decoded", [{"n": 7}, {"n": None}, {}])
+def test_an_edit_of_avro_is_noticed_without_the_registry(decoded):
+    edit = changed(LINE, value_decoded=decoded)
+    with pytest.raises(Failure, match="Line 2: the bytes of value would be sent"):
+        produced_records([LINE, edit], "")
+    assert produced_records([changed(edit, without=["value_decoded"])], "")[0][0].value == RECORD.value
+
+
+@pytest.mark.parametrize(
+    "reworded",
+    [
+        '{"a":-0,"b":5,"c":1e+17,"d":1152921504606847000,"e":"\\u00fc"}',
+        '{"e": "ü", "d": 1.152921504606847e+18, "c": 100000000000000000, "b": 5.00, "a": 0}',
+    ],
+)
+def test_a_restore_without_the_registry_accepts_lines_that_a_tool_has_reworded(reworded):
+    schemas = MemorySchemas()
+    schemas.add("s", {"type": "map", "values": ["long", "double", "string"]})
+    value = schema_encoder(schemas, "s").encode({"a": -0.0, "b": 5.0, "c": 1e17, "d": LARGE, "e": "ü"})
+    (line,) = consumed_lines([Record(0, 0, None, value, ())], schemas)
+    line = changed(line, value_decoded="HERE").replace(b'"HERE"', reworded.encode())
+    assert produced_records([line], "")[0][0].value == value
+
+
+def test_lines_without_checksums_are_restored_and_edited(registry_url):
+    line = changed(LINE, without=["value_checksum"])
+    assert produced_records([line], "")[0][0].value == RECORD.value
+    (record,), _ = produced_records([changed(line, value_decoded={"n": 2})], "--schema s", registry_url)
+    assert record.value == framing.prefix(1) + b"\2\4"
+
+
+@pytest.mark.parametrize(
+    ("name", "options", "old", "new"),
+    [
+        ("json", "--value-format json", b"[1]", b"[2]"),
+        ("hex", "--value-format hex", b"\xff", b"\xfe"),
+        ("int", "--value-format int", b"\0\0\0\1", b"\0\0\0\2"),
+        (AUTOMATIC, "--schema s", RECORD.value, framing.prefix(1) + b"\2\x80\1"),
+    ],
+)
+def test_an_edit_of_the_raw_field_is_never_ignored(registry_url, name, options, old, new):
+    records = [Record(0, 0, None, value, ()) for value in (old, new)]
+    old_line, new_line = map(json.loads, consumed_lines(records, SCHEMAS, value_format=Format(name)))
+    raw_name = "value" if "value" in old_line else "value_base64"
+    edit = json.dumps(old_line | {raw_name: new_line[raw_name]}).encode()
+    with pytest.raises(Failure, match=f"value_decoded would be sent, but {raw_name} differs"):
+        produced_records([edit], options, registry_url)
+    assert produced_records([changed(edit, without=["value_decoded", "value_schema"])], "")[0][0].value == new
+    assert produced_records([changed(edit, without=[raw_name])], options, registry_url)[0][0].value == old
+    both_edited = changed(edit, value_decoded=new_line["value_decoded"])
+    assert produced_records([both_edited], options, registry_url)[0][0].value == new
