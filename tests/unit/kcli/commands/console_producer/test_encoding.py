@@ -118,6 +118,11 @@ def test_all_strings_of_a_large_record_are_checked(last, remarks):
         ("bytes", b"\x06ann", "string", [base64_changes.BYTES_AS_TEXT]),
         ("bytes", b"\x08anna", "string", [base64_changes.BYTES_AS_TEXT]),
         ("string", b"\x08PAID", "bytes", [base64_changes.TEXT_AS_BYTES]),
+        ("bytes", b"\x02A", "string", [base64_changes.BYTES_AS_TEXT]),
+        ("bytes", b"\x02\x08", "string", [base64_changes.BYTES_AS_TEXT]),  # the length of its base64 is that byte too
+        ("string", b"\x08QQ==", "bytes", [base64_changes.TEXT_AS_BYTES]),
+        ("bytes", b"\x02A", "bytes", []),
+        ("string", b"\x08QQ==", "string", []),
         ("bytes", HELLO, "bytes", []),
         ("string", b"\x08PAID", "string", []),
     ],
