@@ -159,6 +159,8 @@ def test_the_tables_and_the_type_fit_the_commands():
         "topics --list --bootstrap-server a:9092 kafka2",
         "topics --bootstrap-server=a:9092 kafka2 --list",
         "topics --list --bootstrap-server a:9092, kafka2",
+        "topics --list --output json --bootstrap-server a:9092 kafka2",
+        "topics --list -b a:9092 kafka2 --json",
     ],
 )
 def test_a_stray_word_after_the_address_does_not_empty_a_list(line):
@@ -167,6 +169,20 @@ def test_a_stray_word_after_the_address_does_not_empty_a_list(line):
     assert "'kafka2' is not a valid argument here" in parsed.err
     assert "Separate the addresses with commas" in parsed.err
     assert "If it is a topic, write --topic kafka2." in parsed.err
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "consumer-groups --delete --all-groups",
+        "consumer-groups --reset-offsets --group billing --all-topics --to-earliest --execute",
+        "configs --alter --entity-type topics --entity-name orders --add-config retention.ms=1",
+        "topics --delete --topic orders",
+    ],
+)
+def test_a_stray_word_after_the_address_adds_no_name_to_a_change_that_kafka_accepts(line):
+    assert parse(f"{line} --bootstrap-server a:9092").command
+    assert not parse(f"{line} --bootstrap-server a:9092 kafka2").command
 
 
 @pytest.mark.parametrize("tool", ["consumer-groups", "share-groups", "client-metrics", "reassign-partitions"])
