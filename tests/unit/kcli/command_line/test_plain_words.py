@@ -28,6 +28,7 @@ UNIT = "Write the unit without a space:"
         ("delete-records orders -p 0, 1", f"{COMMAS} --partition 0,1"),
         ("consume orders --last 5 10", "--last takes one value."),
         ("perf produce load --num-records 5 --record-size 1 KB", f"{UNIT} --record-size 1KB"),
+        ("verifiable-producer --throughput 5 k", f"{UNIT} --throughput 5k"),
         ("perf produce --num-records 5 M", f"{UNIT} --num-records 5M"),
         ("consume orders --since 2 h", f"{UNIT} --since 2h"),
         ("topics create orders --config retention.ms=7 days", f"{UNIT} --config retention.ms=7days"),
