@@ -93,6 +93,52 @@ def test_the_last_wait_of_a_consumer_counts_only_if_records_remain(tool, is_stal
     assert (outcome.exit_code, outcome.data["elapsed_ms"] > 4000) == (MISSED if is_stalled else 0, is_stalled)
 
 
+@pytest.mark.parametrize("tool", [CONSUME, SHARE], ids=["poll", "share"])
+@pytest.mark.parametrize(
+    ("records_until_s", "silent_until_s", "exit_code"),
+    [
+        pytest.param(7, 6, MISSED, id="ends during the run"),
+        pytest.param(7, 8, MISSED, id="lasts", marks=pytest.mark.long),
+        pytest.param(0.6, 6, 0, id="idle partition", marks=pytest.mark.long),
+    ],
+)
+def test_a_silent_broker_is_a_stall_although_another_has_records(tool, records_until_s, silent_until_s, exit_code):
+    with benchmark_cluster(TWO_PARTITIONS) as cluster:
+        share_from_earliest(cluster)
+        cluster.start_application(0)
+        cluster.start_application(1, until_s=records_until_s)
+        cluster.at(2.2, cluster.cut, 2, CLIENT)
+        cluster.at(silent_until_s, cluster.mend)
+        outcome = cluster.kcli(f"{tool} --duration 7s --max-p99 2s")
+    assert outcome.data["latency_ms"]["p99"] < 2000
+    assert (outcome.exit_code, "during a stall of" in outcome.stderr) == (exit_code, exit_code == MISSED)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("options", "exit_code"), [("", MISSED), ("--warmup-time 5s", 0)])
+def test_a_crashed_leader_is_a_stall_except_in_the_warmup(options, exit_code):
+    with benchmark_cluster(TWO_PARTITIONS) as cluster:
+        cluster.start_application(0)
+        cluster.start_application(1)
+        cluster.at(0.5, cluster.kill, 2)
+        cluster.at(3.5, cluster.nodes.launch, 2)
+        outcome = cluster.kcli(f"{CONSUME} --duration 7s --max-p99 1s {options}")
+    assert outcome.exit_code == exit_code
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("tool", [CONSUME, SHARE], ids=["poll", "share"])
+@pytest.mark.parametrize("max_wait_ms", [500, 20_000])
+def test_a_slow_producer_is_no_stall(tool, max_wait_ms):
+    with benchmark_cluster(TWO_PARTITIONS) as cluster:
+        share_from_earliest(cluster)
+        cluster.start_application(0)
+        cluster.start_application(1, until_s=0.4)
+        cluster.start_application(1, since_s=4.4)
+        outcome = cluster.kcli(f"{tool} --duration 5s --max-p99 2s -X fetch.max.wait.ms={max_wait_ms}")
+    assert outcome.exit_code == 0
+
+
 def test_a_pause_of_the_producers_is_no_stall():
     with benchmark_cluster(ONE_PARTITION) as cluster:
         for _ in range(12):  # the records after the pause must be fewer than 1%
@@ -110,6 +156,15 @@ def test_a_consumer_misses_its_limit_if_a_leader_does_not_say_whether_records_wa
     assert (outcome.exit_code, outcome.data["limits"][0]["measured"]) == (MISSED, None)
     assert "Records may be waiting. orders-1: " in outcome.stderr
     assert "Repeat the run when all leaders respond." in outcome.stderr
+
+
+@pytest.mark.long
+def test_a_deleted_topic_is_no_silent_partition():
+    with benchmark_cluster(ONE_PARTITION) as cluster:
+        cluster.start_application(0)
+        cluster.at(1, cluster.delete_topic)
+        outcome = cluster.kcli("perf consume --include orders --from-latest --duration 5s --max-p99 1s")
+    assert outcome.exit_code == 0
 
 
 def test_a_deleted_topic_is_no_stall():

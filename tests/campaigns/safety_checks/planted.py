@@ -477,6 +477,14 @@ KEEPING_DATA = (
         tests=("tests/unit/kcli/commands/consumer_perf_test/test_report.py",),
     ),
     GuardBug(
+        name="a-stall-of-a-consumer-is-forgotten",
+        file="kcli/perf/stall_watch.py",
+        old="            if progress[partition] != earlier_progress:",
+        new="            if False:",
+        harm="--max-p99 passes although a broker has withheld records for seconds",
+        tests=("tests/unit/kcli/perf/test_stall_watch.py",),
+    ),
+    GuardBug(
         name="the-room-of-a-perf-test-ignores-replicas",
         file="kcli/perf/disk_use.py",
         old="writing.bytes * copies <= free_bytes",

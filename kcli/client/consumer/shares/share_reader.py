@@ -95,6 +95,19 @@ class ShareReader:
         """Whether the group has assigned partitions to this member."""
         return bool(self._member.target)
 
+    def served_ms(self) -> dict[TopicPartition, float]:
+        """Return when a broker last served each assigned partition, or sent a part of a response; 0 if none has."""
+        view = self._network.topology.topics.get(self._topic)
+        if view is None or view.error:
+            return {}
+        by_node = {node: session.served_ms for node, session in self._sessions.items()}
+        by_node |= {node: source.received_ms for node, source in self._connections.items() if source.arrived_bytes}
+        return {
+            TopicPartition(self._topic, index): by_node.get(view.leaders[index].node, 0)
+            for topic_id, index in self._member.target
+            if topic_id == view.topic.id and index in view.leaders
+        }
+
     def poll(self, timeout_ms: float) -> list[DeliveredRecords]:
         """Wait up to `timeout_ms` for records. Raises Failure."""
         if not self._delivered:
@@ -318,6 +331,8 @@ class ShareReader:
                 self._failure = BrokerError(response.error_code, response.error_message)
             return
         now_ms = self._network.now_ms()
+        if not any(data.error_code for data in partitions.values()):
+            session.served_ms = now_ms
         names = {view.topic.id: name for name, view in self._network.topology.topics.items()}
         for partition, data in partitions.items():
             if data.error_code in STALE_METADATA:

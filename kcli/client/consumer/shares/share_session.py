@@ -42,6 +42,7 @@ class ShareSession:
         self.request_pending = False  # a request is pending
         self.closed = False
         self.pause_ms = 0.0  # when to fetch again after an error
+        self.served_ms = 0.0  # when a fetch last succeeded for all partitions, even without records
         self.wanted: frozenset[TopicIdPartition] = frozenset()
         self._known_partitions: frozenset[TopicIdPartition] = frozenset()  # partitions that the broker knows
         self._records: dict[TopicIdPartition, AcquiredRecords] = {}
