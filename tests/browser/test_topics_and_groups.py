@@ -104,7 +104,7 @@ def test_delete_records_dialog_says_that_there_is_nothing_to_delete(editor, topi
     dialog = editor.main.page.get_by_role("dialog")
     dialog.get_by_role("radio", name="all records").click()
     dialog.get_by_role("button", name="Preview").click()
-    expect(dialog).to_contain_text("There were no records to delete.")
+    expect(dialog).to_contain_text("Nothing to change")
     expect(dialog).not_to_contain_text("delete operation")
 
 

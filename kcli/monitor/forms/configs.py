@@ -3,12 +3,15 @@
 import re
 
 from kcli.client.connection.properties import is_password
+from kcli.client.model import ConfigResource
+from kcli.client.model.quotas import Entity
 from kcli.errors import UsageError
 from kcli.monitor.forms.command import (
     MIN_BARE_NUMBER,
     SECRET_FILE,
     Fields,
     FormCommand,
+    ShownConfigs,
     Words,
     byte_count,
     choice,
@@ -54,10 +57,14 @@ def config_name(fields: Fields) -> str:
     return name
 
 
-def alter_config(entity: Words, fields: Fields) -> FormCommand:
+def alter_config(owner: ConfigResource | Entity, owner_options: Words, fields: Fields) -> FormCommand:
     """The command that sets the field `config` to `value`, or deletes it if `reset` is set."""
     name = config_name(fields)
-    words = ("configs", "--alter", *entity)
+    command = _config_command(("configs", "--alter", *owner_options), name, fields)
+    return command._replace(configs=(ShownConfigs(owner, (name,)),))
+
+
+def _config_command(words: Words, name: str, fields: Fields) -> FormCommand:
     if fields.get("reset"):
         return previewed((*words, "--delete-config", name), f"Reset {name}?", confirmed=("--yes",))
     if is_password(name):  # a typed @FILE would make kcli read a file of the monitor's machine
@@ -72,16 +79,19 @@ def alter_config(entity: Words, fields: Fields) -> FormCommand:
 
 
 def _topic_config(fields: Fields) -> FormCommand:
-    return alter_config(option("--topic", topic_name(fields)), fields)
+    topic = topic_name(fields)
+    return alter_config(ConfigResource("topic", topic), option("--topic", topic), fields)
 
 
 def _broker_config(fields: Fields) -> FormCommand:
-    scopes = {"broker": option("--broker", _broker(fields)), "cluster": ("--broker-defaults",)}
-    return alter_config(choice(fields, "scope", scopes, "Choose whether it is for this broker or for all"), fields)
+    scopes = {"broker": _broker(fields), "cluster": ""}
+    broker = choice(fields, "scope", scopes, "Choose whether it is for this broker or for all")
+    return alter_config(ConfigResource("broker", broker), option("--broker", broker) or ("--broker-defaults",), fields)
 
 
 def _log_level(fields: Fields) -> FormCommand:
-    return alter_config(option("--broker-logger", _broker(fields)), fields)
+    broker = _broker(fields)
+    return alter_config(ConfigResource("broker-logger", broker), option("--broker-logger", broker), fields)
 
 
 def _broker(fields: Fields) -> str:
@@ -93,7 +103,8 @@ def _copy_configs(fields: Fields) -> FormCommand:
     if any(topic.startswith("-") for topic in topics):
         raise UsageError("Configs cannot be copied from or to a topic whose name begins with '-'")
     command = previewed(("configs", "copy", *topics), f"Change the configs of {topics[1]}?", confirmed=("--yes",))
-    return command._replace(topics=topics[1:])
+    configs = tuple(ShownConfigs(ConfigResource("topic", topic)) for topic in topics)
+    return command._replace(topics=topics[1:], configs=configs)
 
 
 FORMS = {

@@ -215,6 +215,14 @@ PROTECTION = (
         tests=(f"{PROTECTION_TESTS}::test_the_hosts_of_a_read_only_cluster_are_not_changed",),
     ),
     GuardBug(
+        name="the-monitor-overwrites-a-changed-config",
+        file="kcli/monitor/command_requests.py",
+        old="for configs, values in previewed_values.items():",
+        new="for configs, values in ():",
+        harm="a confirmation overwrites a value that its preview has not shown",
+        tests=("tests/unit/kcli/monitor/test_confirmations.py::test_a_config_is_changed_after_the_preview",),
+    ),
+    GuardBug(
         name="the-monitor-takes-any-context-name",
         file="kcli/monitor/command_requests.py",
         old='if fields.get(CONTEXT_NAME, "").strip() != mark.context:',

@@ -16,6 +16,7 @@ export const STATES = {
   done: ["good", "Done"],
   failed: ["critical", "Failed"],
   declined: ["neutral", "Cancelled"],
+  unneeded: ["neutral", "Nothing to change"],
   stopped: ["warning", "Stopped"],
   unknown: ["warning", "Result unknown"],
 };
@@ -185,7 +186,7 @@ class ChangeDialog {
     const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));
     const canEdit = this.startedValues && this.hasInputs;
     if (state === "declined" && this.startedValues) return canEdit ? this.showForm() : this.dialog.close();
-    if (state === "failed" && this.startedValues && !status.undo) return this.showForm(text, outcome);
+    if (["failed", "unneeded"].includes(state) && this.startedValues && !status.undo) return this.showForm(text, outcome);
     show(this.result, text, state === "done" && this.change.after?.(output), outcome);
     if (state === "running") this.result.querySelector("pre")?.scrollTo(0, 1e9);
     // In a long form, a new question or result would be out of sight.

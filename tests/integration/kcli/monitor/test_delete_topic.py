@@ -1,4 +1,4 @@
-"""The dialog that deletes a topic, while somebody else works on that topic."""
+"""The dialogs that delete a topic or its records."""
 
 import pytest
 
@@ -50,3 +50,29 @@ def test_only_the_previewed_topic_is_deleted(broker, tmp_path, topic, state, rem
 
         assert (change.status.state, bool(admin.describe_topics([topic]))) == (state, remains)
         assert " ".join(change.status.output.split()).endswith(message)
+
+
+@pytest.mark.long
+def test_a_preview_that_finds_no_records_to_delete_runs_no_command(broker, tmp_path):
+    cluster = MonitoredCluster("x", target.connection(broker.bootstrap, None), ("-b", broker.bootstrap), connect)
+    with cluster.connect() as admin:
+        admin.create_topics([NewTopic("recent", 1)])
+        produce(broker.bootstrap, "recent", [b"new"] * 10)
+        loop = PollLoop(admin, str(tmp_path), 10, doctor_loop=DoctorLoop(cluster.take_snapshot))
+        loop.run_once()
+        loop.stop()
+    requests = CommandRequests(loop, cluster, ClusterQueries(loop, cluster), AuditLog(str(tmp_path)))
+
+    def start(**choice):
+        fields = {"form": "empty-topic", "topic": "recent", **choice}
+        return requests.start(requests.command(fields), Editor("ann", "127.0.0.1"), fields)
+
+    change = start(which="old", before="-1d")
+    change.thread.join(60)
+    assert (change.status.state, requests.changes({})["rows"]) == ("unneeded", [])
+
+    change = start(which="all")
+    until(lambda: change.status.question, 60, "the question")
+    change.answer(yes=True)
+    change.thread.join(60)
+    assert [row["event"] for row in requests.changes({})["rows"]] == ["done"]

@@ -106,6 +106,33 @@ def test_a_topic_is_created_after_the_preview_of_its_creation(commands, script):
     assert refusal(commands, change) == "Topic 'c' was created after the preview\n"
 
 
+@pytest.mark.parametrize(
+    ("form", "owner", "name"),
+    [
+        ("quota user=ann client=(default)", "--user ann --client-defaults", "request_percentage"),
+        ("add-quota ip=10.0.0.1", "--ip 10.0.0.1", "connection_creation_rate"),
+        ("broker-setting broker=1 scope=broker", "--broker 1", "num.io.threads"),
+        ("broker-setting broker=1 scope=cluster", "--broker-defaults", "num.io.threads"),
+        ("topic-setting topic=a", "--topic a", "min.insync.replicas"),
+        ("copy-settings topic=a to=b", "--topic a", "min.insync.replicas"),
+        ("copy-settings topic=a to=b", "--topic b", "min.insync.replicas"),
+    ],
+)
+def test_a_config_is_changed_after_the_preview(commands, script, form, owner, name):
+    change = preview(commands, fields_of(f"{form} setting={name} value=5"))
+    script(f"kcli configs --alter {owner} --add-config {name}=7")
+    assert refusal(commands, change).startswith(f"Somebody else has changed {name} after the preview")
+
+
+def test_a_change_of_another_config_keeps_a_preview_valid(commands, script):
+    change = preview(commands, fields_of("quota user=ann setting=request_percentage value=5"))
+    script("kcli configs --alter --user ann --add-config producer_byte_rate=7")
+    change.check_again()
+    change.stop()
+    change.thread.join(60)
+    assert change.status.state == "declined"
+
+
 def test_add_never_replaces_a_user(commands, script):
     change = preview(commands, FORMS["add-user"])
     script("kcli configs --alter --user ann --add-config SCRAM-SHA-512=[iterations=4096,password=own]")
