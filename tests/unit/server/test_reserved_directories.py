@@ -18,11 +18,11 @@ from tests.support.server_parts.one_node import OneNode
 OWN, OTHER = NodeId(0), NodeId(1)
 
 
-def partition(directory, leader, isr) -> Partition:
-    return Partition((OWN, OTHER), isr, leader, 0, 0, (directory, UNASSIGNED_DIR))
+def partition(directory, leader, isr, adding=()) -> Partition:
+    return Partition((OWN, OTHER), isr, leader, 0, 0, (directory, UNASSIGNED_DIR), adding_replicas=adding)
 
 
-async def test_only_metadata_takes_the_id_1_for_unassigned_and_only_while_the_replica_is_in_sync() -> None:
+async def test_only_metadata_takes_the_id_1_for_unassigned_and_only_while_the_replica_is_in_sync_or_added() -> None:
     node = await OneNode().start()
     image = node.broker.image
     view = MetadataView(image, "PLAINTEXT")
@@ -31,6 +31,9 @@ async def test_only_metadata_takes_the_id_1_for_unassigned_and_only_while_the_re
         (partition(LOST_DIR, NO_LEADER, (OWN,)), True),
         (partition(LOST_DIR, OTHER, (OWN, OTHER)), False),
         (partition(LOST_DIR, OTHER, (OTHER,)), True),
+        (partition(LOST_DIR, OTHER, (OTHER,), adding=(OWN,)), False),
+        (partition(LOST_DIR, NO_LEADER, (OTHER,), adding=(OWN,)), True),
+        (partition(KAFKA_LOST_DIR, OTHER, (OTHER,), adding=(OWN,)), True),
         (partition(KAFKA_LOST_DIR, OWN, (OWN,)), True),
     ):
         assert (OWN in view.offline_replicas(state), is_online(image, state, OWN)) == (is_offline, False)
@@ -43,6 +46,8 @@ async def test_only_metadata_takes_the_id_1_for_unassigned_and_only_while_the_re
         (partition(UNASSIGNED_DIR, OWN, (OWN, OTHER)), [KAFKA_LOST_DIR]),
         (partition(LOST_DIR, OWN, (OWN, OTHER)), [KAFKA_LOST_DIR]),
         (partition(KAFKA_LOST_DIR, OWN, (OWN, OTHER)), [LOST_DIR]),
+        (partition(LOST_DIR, OTHER, (OTHER,), adding=(OWN,)), [KAFKA_LOST_DIR]),
+        (partition(KAFKA_LOST_DIR, OTHER, (OTHER,), adding=(OWN,)), []),
         (partition(LOST_DIR, NO_LEADER, (OWN,)), []),
         (partition(KAFKA_LOST_DIR, OTHER, (OTHER,)), []),
     ],
