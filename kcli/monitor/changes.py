@@ -11,23 +11,36 @@ GOOD = "good"
 NEUTRAL = "neutral"
 BAD = "bad"
 PartitionKey = tuple[TopicPartition, str]  # with the topic id, since a deleted and recreated topic is a different topic
-Changes = list[tuple[str, str]]  # tone and text of each
 
 
 class ClusterChange(NamedTuple):
     """An event that the monitor detected between two polls, such as a leader change. `tone` is GOOD, NEUTRAL or BAD.
 
-    One event covers all partitions that changed in the same way.
+    One event covers all partitions that changed in the same way. Then `names` has all of them, which `text`
+    shortens, and `noun` and `what` are the other parts of that text.
     """
 
     at_ms: int
     tone: str
     text: str
+    noun: str = ""
+    what: str = ""
+    names: tuple[str, ...] = ()
+
+    def without(self, names: Collection[str]) -> list["ClusterChange"]:
+        """Return the event for the other names; nothing if none is left."""
+        if not names:
+            return [self]
+        rest = [name for name in self.names if name not in names]
+        return [change._replace(at_ms=self.at_ms) for change in _change(self.tone, self.what, self.noun, rest)]
+
+
+Changes = list[ClusterChange]  # not yet with their time
 
 
 def find_changes(before: Poll, after: Poll) -> list[ClusterChange]:
     changes = [*_brokers(before, after), *_topics(before, after), *_partitions(before, after), *_groups(before, after)]
-    return [ClusterChange(after.at_ms, tone, text) for tone, text in changes]
+    return [change._replace(at_ms=after.at_ms) for change in changes]
 
 
 def _brokers(before: Poll, after: Poll) -> Changes:
@@ -39,7 +52,7 @@ def _brokers(before: Poll, after: Poll) -> Changes:
     new = after.quorum
     if old and new and old.leader != new.leader:
         changes.append((NEUTRAL, f"The active controller is {new.leader}, before it was {old.leader}"))
-    return changes
+    return [ClusterChange(0, tone, text) for tone, text in changes]
 
 
 def _topics(before: Poll, after: Poll) -> Changes:
@@ -119,4 +132,4 @@ def _partition_change(tone: str, what: str, keys: Collection[PartitionKey]) -> C
 def _change(tone: str, what: str, noun: str, names: Collection[str]) -> Changes:
     """Format a change such as "Topic deleted: a" or "2 topics deleted: a, b". Returns nothing without names."""
     subject = noun if len(names) == 1 else f"{len(names)} {noun.lower()}s"
-    return [(tone, f"{subject} {what}: {few_of(names)}")] if names else []
+    return [ClusterChange(0, tone, f"{subject} {what}: {few_of(names)}", noun, what, tuple(names))] if names else []

@@ -11,6 +11,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from urllib.parse import quote
 
+import orjson
+
 from kcli.errors import Failure
 from kcli.monitor import samples
 from kcli.monitor.changes import ClusterChange
@@ -33,6 +35,8 @@ create table series (id integer primary key, kind text, name text, measure text,
 create table samples (span integer, at_ms integer, numbers blob, primary key (span, at_ms)) without rowid;
 create table changes (at_ms integer, tone text, text text, unique (at_ms, text));
 """
+# The names in recent changes, which other monitors leave out of theirs. Earlier releases ignore this table.
+NAMES_TABLE = "create table if not exists changed_names (at_ms integer, what text, names blob)"
 
 
 class History:
@@ -55,6 +59,8 @@ class History:
                     for statement in TABLES.split(";"):
                         self._database.execute(statement)
                     self._database.execute(f"pragma user_version = {FORMAT}")
+                if format_ <= FORMAT:
+                    self._database.execute(NAMES_TABLE)
             if format_ > FORMAT:
                 raise Failure(f"{path} was written by a newer kcli", "Update kcli, or move the file away.")
             self._ids = {Series(*row): id_ for id_, *row in self._database.execute("select * from series")}
@@ -77,9 +83,7 @@ class History:
             query = "select max(at_ms) from samples where span = ?"
             (previous_ms,) = self._database.execute(query, (SINGLE_POLL,)).fetchone()
             self._write(SINGLE_POLL, at_ms, values)
-            stored = self._stored_by_others(previous) if previous else set()
-            rows = [(change.at_ms, change.tone, change.text) for change in changes if change.text not in stored]
-            self._database.executemany("insert or ignore into changes values (?, ?, ?)", rows)
+            self._write_changes(self._unless_stored_by_others(changes, previous) if previous else changes)
             if previous_ms is None or previous_ms // MINUTE == at_ms // MINUTE:
                 return
             self._average(SINGLE_POLL, MINUTE, previous_ms)
@@ -88,6 +92,7 @@ class History:
             for span, retention in RETENTION.items():
                 self._database.execute("delete from samples where span = ? and at_ms < ?", (span, at_ms - retention))
             self._database.execute("delete from changes where at_ms < ?", (at_ms - CHANGES_RETENTION,))
+            self._database.execute("delete from changed_names where at_ms < ?", (at_ms - HOUR,))
 
     def values(
         self, series: Sequence[Series], since_ms: int, now_ms: int
@@ -120,9 +125,21 @@ class History:
         with self._errors_as_failures(), self._lock:
             return [ClusterChange(*row) for row in self._database.execute(query, (since_ms, MAX_CHANGES))]
 
-    def _stored_by_others(self, previous: Poll) -> set[str]:
-        query = "select text from changes where at_ms >= ? and at_ms != ?"
-        return {text for (text,) in self._database.execute(query, (previous.at_ms - previous.took_ms, previous.at_ms))}
+    def _write_changes(self, changes: Iterable[ClusterChange]) -> None:
+        for at_ms, tone, text, _, what, names in changes:
+            self._database.execute("insert or ignore into changes values (?, ?, ?)", (at_ms, tone, text))
+            if names:
+                self._database.execute("insert into changed_names values (?, ?, ?)", (at_ms, what, orjson.dumps(names)))
+
+    def _unless_stored_by_others(self, changes: Iterable[ClusterChange], previous: Poll) -> Iterator[ClusterChange]:
+        period = "at_ms >= ? and at_ms != ?"
+        times_ms = (previous.at_ms - previous.took_ms, previous.at_ms)
+        texts = {text for (text,) in self._database.execute(f"select text from changes where {period}", times_ms)}
+        for change in changes:
+            query = f"select names from changed_names where what = ? and {period}"
+            rows = self._database.execute(query, (change.what, *times_ms)).fetchall()
+            if rows or change.text not in texts:
+                yield from change.without({name for (names,) in rows for name in orjson.loads(names)})
 
     def _average(self, from_span: int, to_span: int, last_ms: int) -> None:
         """Downsample the metrics of the minute or hour that contains `last_ms` into one averaged sample."""

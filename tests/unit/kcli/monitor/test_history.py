@@ -5,9 +5,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kcli.errors import Failure
-from kcli.monitor.changes import ClusterChange
+from kcli.monitor.changes import ClusterChange, find_changes
 from kcli.monitor.history import DAY, HOUR, MAX_POINTS, MINUTE, History
 from kcli.monitor.samples import GROUP, LAG, Series, average, pack, pick, thin_out, unpack
+from tests.unit.kcli.monitor.polls import poll
 
 LAG_OF_G = Series(GROUP, "g", LAG)
 BEGAN = 1_700_000_000_000 // DAY * DAY
@@ -64,6 +65,16 @@ def test_two_monitors_can_share_one_history_file(tmp_path) -> None:
     assert first.sample_before(BEGAN) == {LAG_OF_G: 5}
     assert first.values([LAG_OF_G], BEGAN, BEGAN + 1)[1] == [[5, 6]]
     assert [change.text for change in first.changes(BEGAN)] == ["Broker 1 is up", "Broker 1 is down"]
+
+
+def test_two_monitors_list_each_partition_of_an_event_once(tmp_path) -> None:
+    path = str(tmp_path / "x.sqlite")
+    states = ["topic t 1:12:12 1:12:12", "topic t 2:12:12 1:12:12", "topic t 2:12:12 2:12:12"]
+    polls = [poll(tmp_path, f"broker 1 2\n{state}", 1000 * second) for second, state in enumerate(states)]
+    History(path).add(polls[1].at_ms, {}, find_changes(polls[0], polls[1]), polls[0])
+    History(path).add(polls[2].at_ms, {}, find_changes(polls[0], polls[2]), polls[0])
+    texts = [change.text for change in History(path).changes(0)]
+    assert texts == ["Partition with a new leader: t-1", "Partition with a new leader: t-0"]
 
 
 def test_file_that_is_not_a_history_is_rejected_and_left_unchanged(tmp_path) -> None:
