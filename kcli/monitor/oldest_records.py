@@ -13,6 +13,7 @@ from kcli.monitor.late_positions import AgeCheck
 from kcli.monitor.state import Poll
 
 MAX_STALLS_READ = 100  # stalled positions whose records are kept, beside those of the most lagging partitions
+MAX_TURNS = 50  # positions that a poll reads only because a lookup by time cannot decide them
 RETRY_INTERVAL_MS = 30_000  # between repetitions of failed fetches, since a broker logs each one that it denies
 
 
@@ -25,6 +26,7 @@ class OldestRecords:
         self._pieces: dict[Place, LogPiece] = {}
         self._failed: set[Place] = set()
         self._retry_at_ms = 0
+        self._last_turns: dict[tuple[str, TopicPartition], tuple[int, Place]] = {}  # by group: when, and what was read
 
     def forget_topics(self, names: Collection[str]) -> None:
         self._pieces = {place: piece for place, piece in self._pieces.items() if place[0].topic not in names}
@@ -39,6 +41,29 @@ class OldestRecords:
             yield place
             if count != 1 and self._may_be_late(place, check.limit_ms):
                 return
+
+    def places_in_turn(
+        self, checks: Iterable[AgeCheck], recent_offsets: Mapping[Lookup, int], poll: Poll
+    ) -> set[Place]:
+        """Return the undecided places that have waited the longest, and for each check one that was just found late.
+
+        Most lagging partitions of a healthy group are undecided, so reading them all would fetch too much.
+        """
+        turns = self._last_turns
+        waiting: dict[tuple[str, TopicPartition], Place] = {}
+        chosen = {}
+        for check in checks:
+            places = {(check.group, place[0]): place for place in check.undecided_places(recent_offsets)}
+            waiting |= places
+            times_ms = {key: self._timestamp(turns[key][1]) for key in places.keys() & turns.keys()}
+            if late := [(time_ms, key) for key, time_ms in times_ms.items() if time_ms and time_ms < check.limit_ms]:
+                _, key = min(late)
+                chosen[key] = places[key]
+        in_order = sorted(waiting, key=lambda key: turns[key][0] if key in turns else -1)
+        chosen |= {key: waiting[key] for key in in_order[:MAX_TURNS]}
+        self._last_turns = {key: turn for key, turn in turns.items() if key[1] in poll.committed.get(key[0], ())}
+        self._last_turns |= {key: (poll.clock_ms, place) for key, place in chosen.items()}
+        return {*chosen.values()}
 
     def read(self, poll: Poll, most_lagging: Iterable[Place]) -> dict[TopicPartition, list[LogPiece]]:
         """Return the pieces at these offsets and at those of stalled partitions, in ascending order.
@@ -72,10 +97,12 @@ class OldestRecords:
         return chosen.union([*others][:MAX_STALLS_READ])
 
     def _may_be_late(self, place: Place, limit_ms: int) -> bool:
-        if place not in self._pieces:
-            return True
-        _, since_ms = self._pieces[place].unread(place[1])
-        return since_ms is not None and is_plausible(since_ms) and since_ms < limit_ms
+        return place not in self._pieces or (self._timestamp(place) or limit_ms) < limit_ms
+
+    def _timestamp(self, place: Place) -> int | None:
+        """Return the timestamp of the first record at a place; None if it has not been read, or is implausible."""
+        since_ms = self._pieces[place].unread(place[1])[1] if place in self._pieces else None
+        return since_ms if since_ms is not None and is_plausible(since_ms) else None
 
     def _has_record(self, place: Place) -> bool:
         return place in self._pieces and self._pieces[place].unread(place[1])[0] > 0

@@ -239,10 +239,19 @@ def test_with_500_idle_groups_nothing_is_fetched_twice(monitor):
     assert fetches == [("t-0", 190_000), ("t-0", 191_000), ("t-0", 192_000)]
 
 
-@pytest.mark.parametrize(("pattern", "limit_s", "seconds"), [(".*", 600, 3600), ("other", 600, 60), (".*", 7200, 60)])
+@pytest.mark.parametrize(("pattern", "limit_s", "seconds"), [(".*", 600, 3600), ("other", 600, 60), (".*", 7200, 3600)])
 def test_a_rule_finds_the_late_partition_of_a_group_without_members(monitor, pattern, limit_s, seconds):
     monitor.rules = [AlertRule(BEHIND, limit_s, group=pattern)]
     assert monitor.behind(0, UNEVEN.replace(GROUP, "group g Classic consumer Empty")) == {"g": seconds}
+
+
+def test_a_rule_finds_an_old_record_behind_a_newer_one_and_keeps_it_in_sight(monitor):
+    monitor.rules = [AlertRule(BEHIND, 600)]
+    monitor.script(wide_group("wide", 120).replace(" 0 2 ", " 0 9 "))
+    replayed = f"log wide 0 0 4 {MINUTE_AGO} {HOUR_AGO - MINUTE_AGO}"  # each record is 59 minutes older than the last
+    assert [monitor.behind(second, replayed)["wide"] for second in range(6)] == [60, 60, 3600, 3600, 3600, 3600]
+    assert len(monitor.world.fetches) <= 52
+    assert monitor.behind(6, "commit wide wide 0 2") == {"wide": 7140}
 
 
 def test_a_rule_about_lag_does_not_look_for_late_partitions(monitor):
@@ -252,7 +261,7 @@ def test_a_rule_about_lag_does_not_look_for_late_partitions(monitor):
 
 def test_only_a_place_whose_lookup_has_failed_is_of_unknown_lateness():
     late, recent, failed = (TopicPartition("t", number) for number in range(3))
-    check = AgeCheck(1000, [(late, 5), (recent, 5), (failed, 5)])
+    check = AgeCheck(1000, [(late, 5), (recent, 5), (failed, 5)], "g")
     assert check.late_offsets({(late, 1000): 8, (recent, 1000): 5}) == {(late, 5): 3, (failed, 5): None}
 
 
