@@ -30,7 +30,7 @@ READER_BUGS = (
         "a-commit-by-name-has-no-epoch",
         "reader",
         "kcli/client/consumer/group/effect_runner.py",
-        "origin if partition.topic in ids and now_ms < expiry_ms else",
+        "origin if partition in confirmed and now_ms < expiry_ms else",
         "origin if False else",
         "before Kafka 4.2, a group silently skips the records that replace lost ones",
     ),

@@ -3,6 +3,7 @@
 import asyncio
 import signal
 from contextlib import closing, contextmanager
+from itertools import product
 
 import pytest
 
@@ -21,6 +22,7 @@ from tests.sim.reader_world import CLASSIC, COMMITS_BY_NAME, MANNERS
 
 T0 = TopicPartition("t", 0)
 RARE_COMMITS = {"auto.commit.interval.ms": "600000"}
+NO_TOPIC_IDS = COMMITS_BY_NAME | {ApiKey.METADATA: 9}  # before Kafka 2.8
 BY_ID_AND_BY_NAME = pytest.mark.parametrize("versions", [{}, COMMITS_BY_NAME], ids=["by id", "by name"])
 
 
@@ -114,15 +116,21 @@ async def test_a_commit_by_name_has_its_epoch_unless_the_confirmation_of_the_top
     assert await cluster.committed() == (10, -1)
 
 
-async def test_a_commit_has_no_epoch_if_topics_have_no_ids():
-    cluster = await EpochCluster().start()
-    cluster.newest_versions = COMMITS_BY_NAME | {ApiKey.METADATA: 9}
-    await cluster.consume(CLASSIC, "t", until_end=True)
-    assert await cluster.committed() == (10, -1)
+async def test_without_topic_ids_a_recreated_topic_gets_no_later_epoch():
+    cluster = await EpochCluster().start_with_two_epochs()
+    cluster.newest_versions = NO_TOPIC_IDS
+    await cluster.topics.append(T0, 400)
+    await cluster.consume(CLASSIC, "t", max_records=11)
+    assert await cluster.committed() == (11, cluster.epoch_at(10))
+    recreation = asyncio.ensure_future(after(2, cluster.topics.recreate("t")))
+    run = await cluster.consume(RARE_COMMITS, "t", ending=signal_after(5))
+    await recreation
+    assert await cluster.committed() == (11 + len(run.lines), -1)
 
 
-@BY_ID_AND_BY_NAME
-@pytest.mark.parametrize("manner", MANNERS[1:], ids=["range", "cooperative", "consumer"])
+@pytest.mark.parametrize(
+    ("manner", "versions"), [*product(MANNERS[1:], [{}, COMMITS_BY_NAME]), (CLASSIC, NO_TOPIC_IDS)]
+)
 async def test_a_member_stops_at_a_loss_between_two_runs_until_the_group_is_reset(manner, versions):
     cluster = await EpochCluster().start()
     cluster.newest_versions = versions

@@ -1337,6 +1337,14 @@ READING = (
         harm="before Kafka 4.2, a group skips the first records of a recreated topic",
         tests=("tests/sim/test_committed_epochs.py::test_the_offset_of_a_deleted_topic_does_not_reach_its_successor",),
     ),
+    GuardBug(
+        name="an-epoch-reaches-a-recreated-topic",
+        file="kcli/client/consumer/group/effect_runner.py",
+        old="or origin.epoch <= epochs.get(partition, NO_EPOCH)",
+        new="or True",
+        harm="before Kafka 2.8, Java's consumer waits for an epoch that a recreated topic lacks",
+        tests=("tests/sim/test_committed_epochs.py::test_without_topic_ids_a_recreated_topic_gets_no_later_epoch",),
+    ),
 )
 
 BUGS = (
