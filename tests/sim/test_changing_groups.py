@@ -15,7 +15,7 @@ from kcli_protocol.messages.delete_records import DeleteRecordsPartition, Delete
 from kcli_server.local_control.interceptor import Interceptor
 from tests.sim.actors import Place
 from tests.sim.group_cluster import Cluster, after
-from tests.sim.reader_world import CLASSIC, MANNERS
+from tests.sim.reader_world import CLASSIC, MANNERS, Pipe
 
 STATIC = {"group.instance.id": "one"}
 WAITING = (
@@ -134,14 +134,35 @@ def signal_when_full(pipe):
         raise Stopped(signal.SIGTERM)
 
 
+@pytest.mark.parametrize("until_end", [False, True])
 @pytest.mark.parametrize("ending", [close_when_full, signal_when_full])
-async def test_a_search_counts_the_matches_that_its_output_never_took_and_commits_none_of_them(ending):
+async def test_a_search_counts_the_matches_that_its_output_never_took_and_commits_none_of_them(ending, until_end):
     cluster = await Cluster().start()
     await cluster.topics.append(TopicPartition("t", 0), 400)
-    run = await cluster.consume(CLASSIC, "t", filter=EVERY_RECORD, ending=ending)
+    run = await cluster.consume(CLASSIC, "t", filter=EVERY_RECORD, ending=ending, until_end=until_end)
     assert run.summary == "Searched 410 records of 1 partition: 410 records match."
     assert 0 < len(run.lines) < 410
     assert run.lines + (await cluster.consume(CLASSIC, "t", until_end=True)).lines == cluster.log("t")
+
+
+@pytest.mark.parametrize("keeps_partition", [False, True])
+async def test_a_search_counts_each_record_and_match_once_if_a_rebalance_drops_its_output(keeps_partition):
+    """The output takes nothing until a second member has joined. The first of the instance ids gets the partition."""
+    cluster = await Cluster().start()
+    await cluster.topics.append(TopicPartition("t", 0), 400)
+    clock = asyncio.get_running_loop().time
+    blocked_until_s = clock() + 6
+
+    def read_later(pipe):
+        if clock() >= blocked_until_s:
+            Pipe._drain(pipe)
+
+    search, other = await asyncio.gather(
+        cluster.consume(CLASSIC | {"group.instance.id": "b"}, "t", filter=EVERY_RECORD, ending=read_later),
+        after(2, cluster.consume(CLASSIC | {"group.instance.id": "c" if keeps_partition else "a"}, "t")),
+    )
+    assert (search.lines + other.lines, bool(other.lines)) == (cluster.log("t"), not keeps_partition)
+    assert search.summary == "Searched 410 records of 1 partition: 410 records match."
 
 
 async def test_a_search_counts_its_partitions_without_records():
@@ -219,4 +240,26 @@ async def test_a_member_that_has_waited_for_a_topic_prints_its_first_records_but
     await after(2.2, cluster.topics.create("new", 2))
     for partition in (0, 1):
         await cluster.topics.append(TopicPartition("new", partition), 5)
-    assert sorted((await member).lines) == sorted(cluster.log("new", 0) + cluster.log("new", 1))
+    run = await member
+    assert (run.exit_code, sorted(run.lines)) == (0, sorted(cluster.log("new", 0) + cluster.log("new", 1)))
+
+
+@manners
+async def test_a_member_that_ends_before_its_topic_exists_fails_and_says_how_to_miss_nothing(manner):
+    cluster = await Cluster().start()
+    run = await cluster.consume(manner | {"auto.offset.reset": "latest"}, "new", "t", timeout_ms=1_000)
+    assert (run.exit_code, run.notices[-1]) == (
+        1,
+        "The group g has no offsets in new, which did not exist, so its next run would skip the records that arrive "
+        "until then.\nTo read them, add --from-beginning to that run.",
+    )
+    await cluster.topics.create("new", 1)
+    await cluster.topics.append(TopicPartition("new", 0), 5)
+    run = await cluster.consume(manner, "new", "t", from_beginning=True)
+    assert (run.exit_code, run.lines) == (0, cluster.log("new"))
+
+
+@pytest.mark.parametrize("configs", [{}, {"auto.offset.reset": "latest", "enable.auto.commit": "false"}])
+async def test_a_missing_topic_is_no_failure_if_the_next_run_does_not_depend_on_an_offset(configs):
+    cluster = await Cluster().start()
+    assert (await cluster.consume(configs, "new", timeout_ms=1_000)).exit_code == 0

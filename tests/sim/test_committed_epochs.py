@@ -199,6 +199,22 @@ async def test_a_member_fails_if_the_coordinator_never_learns_of_the_topic(tmp_p
     assert run.notices[-1].startswith("Could not leave the group g: its coordinator does not know t yet")
 
 
+@pytest.mark.parametrize(("metadata_age_ms", "exit_code"), [("600000", 1), ("1000", 0)], ids=["last", "earlier"])
+async def test_a_member_reports_a_commit_for_a_topic_that_no_broker_knows(tmp_path, metadata_age_ms, exit_code):
+    cluster = await EpochCluster().start()
+    with cluster.faults(tmp_path) as add_fault:
+        member = asyncio.ensure_future(cluster.consume(RARE_COMMITS | {"metadata.max.age.ms": metadata_age_ms}, "t"))
+        await asyncio.sleep(2)
+        add_fault("OffsetCommit", error="UNKNOWN_TOPIC_ID")
+        add_fault("Metadata", topic="t", error="UNKNOWN_TOPIC_OR_PARTITION")
+        run = await member
+    assert (run.exit_code, await cluster.committed()) == (exit_code, (-1, -1))
+    assert (
+        "The last offsets of the group g in t were not committed: the topic is unknown.\n"
+        "Unless it has been deleted, its last records will be read again."
+    ) in run.notices
+
+
 async def test_an_offset_that_auto_offset_reset_has_chosen_does_not_inherit_the_committed_epoch():
     cluster = await EpochCluster().start()
     await cluster.commit(20, epoch=77)

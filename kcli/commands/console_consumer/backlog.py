@@ -1,5 +1,7 @@
 """Where a group member stops with `--until latest`: at the end offset that each partition had when it was assigned."""
 
+from collections.abc import Mapping
+
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
 from kcli.client.consumer.group.group_reader import GroupReader
@@ -41,6 +43,10 @@ class Backlog:
     def unread(self) -> set[TopicPartition]:
         """Return the assigned partitions that have not yet been printed up to their end offset."""
         return set(filter(self._is_unread, self._member.assignment))
+
+    def reached(self, offsets: Mapping[TopicPartition, int]) -> set[TopicPartition]:
+        """Return the partitions whose end offsets are known, and not beyond these offsets."""
+        return {tp for tp, offset in offsets.items() if (end := self._end(tp)) is not None and offset >= end}
 
     def any_unread(self) -> TopicPartition | None:
         """Return one of the `unread` partitions. All are checked only when those of the last check have been read."""

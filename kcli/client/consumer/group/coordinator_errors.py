@@ -1,7 +1,9 @@
-"""Explains why a group cannot start: by the broker's message, or by the state of the offsets topic."""
+"""Explains why a group cannot start or commit: by the broker's message, or by the state of the offsets topic."""
+
+from collections.abc import Collection
 
 from kcli.client.pipeline.topology import Topology
-from kcli.errors import Failure, error_code, error_message
+from kcli.errors import Failure, error_code, error_message, few_of
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.hashing import partition_for
 
@@ -24,6 +26,14 @@ def pending_offsets(group: str) -> Failure:
         f"The group {group} is waiting for an open transaction that has committed offsets for it.",
         "Kafka aborts a transaction soon after its timeout. From Kafka 3.0, look for the state Ongoing in:",
         command=("transactions", "list"),
+    )
+
+
+def dropped_commit(group: str, topics: Collection[str]) -> Failure:
+    """A deleted topic looks the same as a new one that the brokers have not learned of yet."""
+    return Failure(
+        f"The last offsets of the group {group} in {few_of(sorted(topics))} were not committed: the topic is unknown.",
+        "Unless it has been deleted, its last records will be read again.",
     )
 
 
