@@ -18,6 +18,7 @@ from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import unknown
 from kcli.errors import BrokerError
 from kcli.groups import lookup
+from kcli.groups.lost_records import Commit, first_lost_offsets
 from kcli.groups.options import DescribeRequest
 from kcli.groups.render import overview as render
 from kcli.groups.render.overview import GroupOverview, PartitionRow
@@ -105,12 +106,24 @@ def _partition_rows(admin: Admin, groups: Mapping[str, Group], failed: lookup.Fa
     failed.update(broker_errors(results).items())
     offsets = successes(results)
     assigned = {partition for name in offsets for member in groups[name].members for partition in member.assignment}
-    ends = lookup.list_offsets(admin, sorted(assigned.union(*offsets.values())), LATEST, failed)
-    return {name: _rows_of_group(groups[name], offsets[name], ends, failed) for name in offsets}
+    positions = lookup.list_positions(admin, sorted(assigned.union(*offsets.values())), LATEST, failed)
+    ends = {partition: position.offset for partition, position in positions.items()}
+    commits = [
+        (partition, offset)
+        for group_offsets in offsets.values()
+        for partition, offset in group_offsets.items()
+        if isinstance(offset, CommittedOffset)
+    ]
+    lost = first_lost_offsets(admin, commits, positions, failed)
+    return {name: _rows_of_group(groups[name], offsets[name], ends, lost, failed) for name in offsets}
 
 
 def _rows_of_group(
-    group: Group, group_offsets: GroupOffsets, ends: Mapping[TopicPartition, int], failed: lookup.Failed
+    group: Group,
+    group_offsets: GroupOffsets,
+    ends: Mapping[TopicPartition, int],
+    lost: Mapping[Commit, int],
+    failed: lookup.Failed,
 ) -> list[PartitionRow]:
     """Return a row for each partition that is assigned to a group member, or for which the group has an offset."""
     failed.update({partition: offset for partition, offset in group_offsets.items() if isinstance(offset, BrokerError)})
@@ -123,6 +136,11 @@ def _rows_of_group(
     for member in group.members:
         for partition in member.assignment:
             members.setdefault(partition, []).append(member)
+    lost_offsets = {
+        partition: lost.get((partition, offset))
+        for partition, offset in offsets.items()
+        if isinstance(offset, CommittedOffset)
+    }
     return [
         PartitionRow(
             partition,
@@ -131,6 +149,7 @@ def _rows_of_group(
             lag=_lag(offsets.get(partition), ends.get(partition)),
             members=members[partition],
             has_leader=partition not in failed or failed[partition].code != ErrorCode.LEADER_NOT_AVAILABLE,
+            first_lost_offset=lost_offsets.get(partition),
         )
         for partition in sorted(members)
     ]

@@ -49,6 +49,10 @@ class Readers:
 
     def stop_and_reset(self, group: str, advice: str) -> None:
         """Expect kcli to stop at the loss, and run the reset that it prints after these words."""
+        assert self.run_kcli("consume", TOPIC, "--unread-by", group, exit_code=1) == [b"new3"]
+        preview = self.kcli_messages.decode().partition("replaced them: kcli ")[2].splitlines()[0].split()
+        assert self.run_kcli(*preview) == values("new", 3)
+        assert b"diverged" in self.run_kcli("groups", "describe", group)
         assert self.run_kcli("consume", TOPIC, "--group", group, "--until", "latest", exit_code=1) == []
         assert b"orders-0 has lost its records from offset 5 on" in self.kcli_messages, self.kcli_messages
         self.run_kcli(*self.kcli_messages.decode().partition(f" {advice}: kcli ")[2].splitlines()[0].split())

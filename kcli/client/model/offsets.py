@@ -6,6 +6,7 @@ from kcli.client.model import TopicPartition
 
 Lookup = tuple[TopicPartition, int]  # a partition, and a timestamp or a special time
 Place = tuple[TopicPartition, int]  # an offset of a partition
+PartitionEpoch = tuple[TopicPartition, int]  # a leader epoch of a partition
 SAMPLE_BYTES = 64 * 1024  # read at each sampled offset: enough for most batches
 
 

@@ -13,15 +13,17 @@ NO_GROUPS = "No groups are visible to this user.\n"
 NO_LEADER = "no leader"
 UNASSIGNED = "unassigned"
 BEYOND_END = "beyond the end"
-ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END)
+DIVERGED = "log diverged"
+ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END, DIVERGED)
 MISSING = "-"
 
 
 class PartitionRow(NamedTuple):
     """A group's position in a partition. A field is None if it is unknown, or there is no offset yet.
 
-    offset   the committed offset, or a share group's start offset
-    members  the members to which the partition is assigned; a share group may have several
+    offset             the committed offset, or a share group's start offset
+    members            the members to which the partition is assigned; a share group may have several
+    first_lost_offset  where the log has lost records before `offset`, according to the committed leader epoch
     """
 
     topic_partition: TopicPartition
@@ -30,6 +32,7 @@ class PartitionRow(NamedTuple):
     lag: int | None
     members: Sequence[GroupMember]
     has_leader: bool
+    first_lost_offset: int | None
 
 
 class GroupOverview(NamedTuple):
@@ -87,6 +90,7 @@ def overview_data(overview: GroupOverview) -> dict[str, object]:
                 "offset": row.offset,
                 "logEndOffset": row.end,
                 "lag": row.lag,
+                **({} if row.first_lost_offset is None else {"firstLostOffset": row.first_lost_offset}),
             }
             for row in partitions
         ]
@@ -100,8 +104,10 @@ def _type_and_protocol(group: GroupListing) -> str:
 
 def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[str]:
     facts = [group.state, count_of(len(group.members), "member") if group.members else "no members"]
-    if lags := [row.lag for row in partitions or () if row.lag is not None and row.lag >= 0]:
-        facts.append(f"lag {sum(lags)}" if len(lags) == len(partitions or ()) else f"lag at least {sum(lags)}")
+    rows = partitions or ()
+    if lags := [row.lag for row in rows if row.lag is not None and row.lag >= 0]:
+        is_complete = len(lags) == len(rows) and all(row.first_lost_offset is None for row in rows)
+        facts.append(f"lag {sum(lags)}" if is_complete else f"lag at least {sum(lags)}")
     details = [f"Type {group.type}", f"coordinator {group.coordinator.id}"]
     details += [f"assignor {group.assignor}"] if group.assignor else []
     texts = (f"Group {group.id}: {', '.join(facts)}", ", ".join(details))
@@ -130,6 +136,8 @@ def _status(group: Group, row: PartitionRow) -> str:
         return NO_LEADER
     if row.lag is not None and row.lag < 0:
         return BEYOND_END
+    if row.first_lost_offset is not None:
+        return f"{DIVERGED} at {row.first_lost_offset}"
     return UNASSIGNED if group.members and not row.members else ""
 
 

@@ -68,3 +68,21 @@ def test_an_assignment_that_cannot_be_read_does_not_count_as_empty(script):
     script(f"refuse {ErrorCode.REQUEST_TIMED_OUT:d} describe_groups")
     with pytest.raises(BrokerError):
         look_up(script.world, "billing", (), ())
+
+
+def test_a_leader_epoch_that_ends_before_the_committed_offset_makes_the_backlog_incomplete(script):
+    script("epoch orders 0 4 2\ncommit billing orders 0 5 3")
+    backlog = look_up(script.world, "billing", ["orders"], ())
+    assert backlog.opening_lines() == [
+        "orders-0 has lost its records from offset 2 on, unless a client has committed offset 5 of the group billing "
+        "with a wrong leader epoch.\n"
+        "To print those that have replaced them: kcli consume orders -p 0 --from-offset 2 --until-offset 5"
+    ]
+    assert (backlog.start.offsets, backlog.outcome({})) == ({("orders", 0): 5}, ([], False))
+
+
+@pytest.mark.parametrize("commit", ["2 3", "5 4", "5 77", "5 -1"], ids=["at its end", "present", "foreign", "none"])
+def test_other_leader_epochs_show_no_loss(script, commit):
+    script(f"epoch orders 0 4 2\ncommit billing orders 0 {commit}")
+    backlog = look_up(script.world, "billing", ["orders"], ())
+    assert (backlog.opening_lines(), backlog.outcome({})) == ([], ([], True))
