@@ -281,6 +281,15 @@ def test_keys_of_librdkafka_are_moved_only_by_a_specified_partitioner(broker, co
     assert KeyedApplication(broker.bootstrap, target, partitioner).wrong_keys_after_changes(KEYS, b"newer") == set()
 
 
+def test_moved_keys_follow_the_hash_that_the_keys_of_the_target_show(broker, copy) -> None:
+    source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, partitions=3)
+    application = KeyedApplication(broker.bootstrap, target, "consistent_random")
+    application.put(KEYS, b"old", timestamp=hours_ago(1))
+    KeyedApplication(broker.bootstrap, source).put(KEYS, b"new")
+    copy(f"{source} --to-topic {target}")
+    assert application.wrong_keys_after_changes(KEYS, b"new") == set()
+
+
 @pytest.mark.long
 def test_keys_that_no_hash_has_placed_are_copied_to_a_plain_topic_with_a_warning(broker, copy) -> None:
     source, target = (create_topic(broker.bootstrap, partitions=count) for count in (3, 2))
@@ -321,6 +330,49 @@ def test_a_copy_into_a_shorter_retention_needs_a_confirmation(
         assert (data["result"]["records"], len(data["warnings"])) == (100, 1)
 
 
+def test_a_filtered_copy_stops_before_it_exceeds_the_retention_bytes(broker, copy, kcli) -> None:
+    source, few, many = (create_topic(broker.bootstrap, retention_bytes=limit) for limit in ("-1", "500", "500"))
+    produce(broker.bootstrap, source, VALUES)
+    assert copy(f"{source} --to-topic {few} --grep value-007")["result"]["records"] == 1
+    _, err, code = kcli(f"copy {source} --to-topic {many} --grep value")
+    assert (code, "exceeds its retention.bytes" in err, "add --yes" in err) == (1, True, True)
+    assert copy(f"{source} --to-topic {many} --grep value --yes")["result"]["recordsOfThisRun"] == 100
+
+
+@pytest.mark.long
+def test_the_bytes_of_a_stopped_copy_count_when_it_is_resumed(broker, copy, kcli) -> None:
+    """The rate limit gives each batch its own round. The target keeps two of the three."""
+    source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, retention_bytes="250000")
+    for _ in range(3):
+        produce(broker.bootstrap, source, [b"x" * 100_000])
+    line = f"{source} --to-topic {target} --grep x -X max.partition.fetch.bytes=1000 --limit-rate 100kB"
+    first, second = (copy(line, exit_code=1)["result"]["records"] for _ in range(2))
+    assert 0 < first <= second <= 2
+
+
+@pytest.mark.long
+def test_only_recent_records_are_copied_unasked_to_a_target_with_unknown_configs(calls, broker_kind, tmp_path) -> None:
+    configs = OPEN_WITH_ACLS | {"super.users": "User:other", "allow.everyone.if.no.acl.found": "true"}
+    with broker_kind(tmp_path / "broker", configs) as broker:
+
+        def call(line: str):
+            return calls.kcli([*line.split(), "--bootstrap-server", broker.bootstrap], b"", tmp_path)
+
+        create_topic(broker.bootstrap, "orders", retention_ms="-1")
+        create_topic(broker.bootstrap, "inbox", 2)
+        for age in (2, 0):
+            produce(broker.bootstrap, "orders", VALUES, timestamp=hours_ago(age))
+        call("acls --add --allow-principal User:ANONYMOUS --operation Write --topic inbox")
+        call("acls --add --allow-principal User:ANONYMOUS --operation Create --operation Write --topic backup")
+        refused = call("copy orders --to-topic inbox")
+        assert (refused.returncode, b"inbox may soon delete up to 100 records" in refused.stderr) == (1, True)
+        assert call("copy orders --to-topic inbox --since -10m").returncode == 0
+        assert call("copy orders --to-topic inbox --yes").returncode == 0
+        assert call("copy orders --to-topic backup --create").returncode == 0
+        call("acls --add --allow-principal User:ANONYMOUS --operation DescribeConfigs --topic backup")
+        assert b"retention.ms=-1" in call("configs --describe --topic backup").stdout
+
+
 @pytest.mark.long
 def test_a_target_is_not_created_unasked_without_the_configs_of_its_source(calls, broker_kind, tmp_path) -> None:
     configs = OPEN_WITH_ACLS | {"super.users": "User:other", "allow.everyone.if.no.acl.found": "true"}
@@ -348,6 +400,19 @@ def test_an_earlier_copy_is_recognized_before_the_records_of_others(broker, copy
     produce(broker.bootstrap, target, [b"its own"])
     _, err, code = kcli(f"copy {source} --to-topic {target} --partition 0")
     assert (code, err.startswith(f"{target} already has a record that would be copied")) == (1, True)
+
+
+@pytest.mark.parametrize("has_later_records", [False, True])
+def test_an_earlier_copy_of_the_middle_of_any_partition_is_recognized(broker, copy, kcli, has_later_records) -> None:
+    source, target = (create_topic(broker.bootstrap, partitions=5) for _ in range(2))
+    for topic, age in ((target, 3), (source, 2)):
+        messages = [{"value": value, "partition": number % 5} for number, value in enumerate(VALUES)]
+        KeyedApplication(broker.bootstrap, topic).send(each | {"timestamp": hours_ago(age)} for each in messages)
+    copy(f"{source} --to-topic {target} --partition 4 --from-offset 5 --until-offset 10")
+    produce(broker.bootstrap, target, [b"its own"] * has_later_records, partition=4)
+    _, err, code = kcli(f"copy {source} --to-topic {target}")
+    assert (code, "It was probably copied with other options" in err) == (1, True)
+    assert copy(f"{source} --to-topic {target} --from-offset 10")["result"]["records"] == 50
 
 
 def test_an_earlier_copy_is_recognized_in_another_partition(broker, kcli) -> None:

@@ -1,11 +1,12 @@
 """Samples both sides of a copy that has no journal, for records that it would duplicate or overwrite."""
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from typing import NamedTuple
 
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
+from kcli.clock import wall_clock_ms
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import render, schema_ids
 from kcli.commands.copy.plan import Route
@@ -26,10 +27,10 @@ PROBED_BYTES = 4 << 20
 
 
 class TargetRecords(NamedTuple):
-    """The partitions of a target that have records, and the last record of a few of them."""
+    """The partitions of a target that have records, and the last record of each."""
 
     logs: Sequence[OffsetRange] = ()
-    last: Sequence[tuple[int, Record]] = ()
+    last: Mapping[int, Record] = {}
     has_append_time: bool = False
 
 
@@ -52,10 +53,13 @@ class EarlierCopies(NamedTuple):
         with self.target_cluster.named_in_failures():
             try:
                 logs = [log for log in self.target.resolve(self.target.partitions([topic])) if log.length]
-                ends = self.target.resolve([log.topic_partition for log in logs[:PROBED_PARTITIONS]], Bounds(last=1))
-                batches = list(self.target.read(ends))
-                last = {batch.partition: record for batch in batches for record in batch.records()}
-                return TargetRecords(logs, list(last.items()), any(batch.head.has_append_time for batch in batches))
+                ends = self.target.resolve([log.topic_partition for log in logs], Bounds(last=1))
+                last = dict[int, Record]()
+                has_append_time = False
+                for batch, record in _first_records(self.target, ends):
+                    last[batch.partition] = record
+                    has_append_time |= batch.head.has_append_time
+                return TargetRecords(logs, last, has_append_time)
             except Corrupt:
                 return TargetRecords()
             except BrokerError as error:
@@ -68,16 +72,20 @@ class EarlierCopies(NamedTuple):
     ) -> str | None:
         """Return what copying `ranges` would duplicate or overwrite; None if the samples show nothing."""
         is_selected = partial(self._is_selected, route.source)
-        if any(self._has(self.source, ranges, route, *last, is_selected) for last in present.last):
+        if self._has_any(self.source, ranges, route, present.last, is_selected):
             return render.copied_before(route)
         originals = list[Record]()
         first_originals = dict[int, Record]()
+        oldest_ms = wall_clock_ms()
         for batch, records in self._outer_records(self.source, ranges):
+            oldest_ms = min([oldest_ms, *(record.timestamp for record in records)])
             if selected := list(filter(is_selected, records)):
                 first_originals.setdefault(batch.partition, selected[0])
                 originals += map(self._content, selected)
+        if self._has_any(self.source, ranges, route, self._first_since(present.logs, oldest_ms), is_selected):
+            return render.has_copies(route)
         with self.target_cluster.named_in_failures():
-            if any(self._has(self.target, present.logs, route, *first) for first in first_originals.items()):
+            if self._has_any(self.target, present.logs, route, first_originals):
                 return render.has_copies(route)
             if not originals or not (may_be_compacted or present.has_append_time):
                 return None
@@ -101,20 +109,34 @@ class EarlierCopies(NamedTuple):
         """Return what an original has in common with its copy."""
         return (schema_ids.without_ids(record) if self.changes_ids else record)._replace(offset=0)
 
-    def _has(
+    def _first_since(self, logs: Sequence[OffsetRange], time_ms: int) -> dict[int, Record]:
+        """Return the first record at or after `time_ms` in each target partition, where an earlier copy would begin."""
+        with self.target_cluster.named_in_failures():
+            parts = _parts_since(self.target, dict.fromkeys(logs, time_ms))
+            return {batch.partition: record for batch, record in _first_records(self.target, parts)}
+
+    def _has_any(
         self,
         cluster: RangeSource,
         ranges: Sequence[OffsetRange],
         route: Route,
-        partition: int,
-        record: Record,
+        records: Mapping[int, Record],
         is_selected: Callable[[Record], bool] = lambda record: True,
     ) -> bool:
-        """Return whether `ranges` of one side have a record that is in `partition` on the other side."""
-        content = self._content(record)
-        likely = [part for part in ranges if route.by_key or route.moves_new_keys or part.partition == partition]
-        return _has_record(cluster, ranges, record) or _has_counterpart(
-            cluster, likely, record, lambda other: self._content(other) == content and is_selected(other)
+        """Return whether `ranges` of one side have any of the other side's `records`, which are given by partition.
+
+        Each is looked for in the partition with the same number, and a few of them in all partitions.
+        """
+
+        def matches(record: Record, other: Record) -> bool:
+            return self._content(other) == self._content(record) and is_selected(other)
+
+        few = [records[partition] for partition in sorted(records)[:PROBED_PARTITIONS]]
+        searches = [{part: records[part.partition] for part in ranges if part.partition in records}]
+        if route.by_key or route.moves_new_keys:
+            searches += [dict.fromkeys(ranges, record) for record in few]
+        return any(_has_record(cluster, ranges, record) for record in few) or any(
+            _has_counterpart(cluster, search, matches) for search in searches
         )
 
     def _outer_records(
@@ -133,8 +155,8 @@ def _has_record(cluster: RangeSource, ranges: Sequence[OffsetRange], record: Rec
     """Return whether `ranges` contain a record equal to `record`, searching only the offsets near its timestamp."""
     if record.timestamp < 0:
         return False
-    starts = first_offsets_since(cluster, ranges, record.timestamp)
-    ends = first_offsets_since(cluster, ranges, record.timestamp + 1)
+    starts = first_offsets_since(cluster, dict.fromkeys(ranges, record.timestamp))
+    ends = first_offsets_since(cluster, dict.fromkeys(ranges, record.timestamp + 1))
     near = []
     for part in ranges:
         if starts.get(part.topic_partition, -1) >= 0 and part.topic_partition in ends:
@@ -151,29 +173,48 @@ def _has_record(cluster: RangeSource, ranges: Sequence[OffsetRange], record: Rec
 
 
 def _has_counterpart(
-    cluster: RangeSource, ranges: Sequence[OffsetRange], record: Record, matches: Callable[[Record], bool]
+    cluster: RangeSource, records: Mapping[OffsetRange, Record], matches: Callable[[Record, Record], bool]
 ) -> bool:
-    """Return whether `ranges` have the original or the copy of `record`, which `matches` recognizes.
+    """Return whether any range has the original or the copy of its record, which `matches` recognizes.
 
     Unlike `_has_record`, this allows for timestamps that are out of order. The record is then at the end of a range
     that has not grown since, or some way after the first record that is as new.
     """
-    if record.timestamp >= 0:
-        starts = first_offsets_since(cluster, ranges, record.timestamp)
-        ranges = [
-            part._replace(start=max(start, part.start))
-            for part in ranges
-            if 0 <= (start := starts.get(part.topic_partition, -1)) < part.end
-        ]
+    ranges = _parts_since(cluster, {part: record.timestamp for part, record in records.items()})
+    by_partition = {part.partition: record for part, record in records.items()}
     range_ends = [part._replace(start=max(part.start, part.end - PROBED_LAST_OFFSETS)) for part in ranges]
     longer_ranges = [part for part in ranges if part.length > PROBED_LAST_OFFSETS]
-    # Only batches with these bytes are decoded. A schema id before them may have changed.
-    field = max(record.key or b"", record.value or b"", key=len)
-    payload = frame.body if (frame := prefix_frame(field)) else field
     for parts in filter(None, (range_ends, longer_ranges)):
         for batch in cluster.first_batches(parts, PROBED_BYTES, PROBED_OFFSETS):
-            with suppress(Corrupt):
-                records = batch.records_at(lambda data: None if payload in data else ())
-                if any(other.timestamp == record.timestamp and matches(other) for other in records):
-                    return True
+            record = by_partition[batch.partition]
+            if any(other.timestamp == record.timestamp and matches(record, other) for other in _similar(batch, record)):
+                return True
     return False
+
+
+def _similar(batch: FetchedBatch, record: Record) -> Sequence[Record]:
+    """Decode a batch only if it has the bytes of `record`. A schema id before them may have changed."""
+    field = max(record.key or b"", record.value or b"", key=len)
+    payload = frame.body if (frame := prefix_frame(field)) else field
+    try:
+        return batch.records_at(lambda data: None if payload in data else ())
+    except Corrupt:
+        return ()
+
+
+def _parts_since(cluster: RangeSource, times_ms: Mapping[OffsetRange, int]) -> list[OffsetRange]:
+    """Return the part of each range from its time on, unless it is empty. A negative time selects the whole range."""
+    starts = {part.topic_partition: part.start for part, time_ms in times_ms.items() if time_ms < 0}
+    starts |= first_offsets_since(cluster, {part: time_ms for part, time_ms in times_ms.items() if time_ms >= 0})
+    return [
+        part._replace(start=max(start, part.start))
+        for part in times_ms
+        if 0 <= (start := starts.get(part.topic_partition, -1)) < part.end
+    ]
+
+
+def _first_records(cluster: RangeSource, ranges: Sequence[OffsetRange]) -> Iterator[tuple[FetchedBatch, Record]]:
+    """Yield the first record of each range, with its batch."""
+    for batch in cluster.first_batches(ranges, PROBED_BYTES, 1):
+        with suppress(Corrupt):
+            yield from ((batch, record) for record in batch.records()[:1])

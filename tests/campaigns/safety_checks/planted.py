@@ -383,6 +383,14 @@ KEEPING_DATA = (
         tests=("tests/conformance/test_copy.py::test_a_copy_into_a_shorter_retention_needs_a_confirmation",),
     ),
     GuardBug(
+        name="a-filtered-copy-overfills-its-target",
+        file="kcli/commands/copy/copier.py",
+        old="task.check_sizes(self._sizes_after(packed))",
+        new="pass",
+        harm="the target's retention deletes the copy",
+        tests=("tests/conformance/test_copy.py::test_a_filtered_copy_stops_before_it_exceeds_the_retention_bytes",),
+    ),
+    GuardBug(
         name="a-copy-overwrites-newer-values",
         file="kcli/commands/copy/earlier_copies.py",
         old="if may_be_compacted and record.key in last_ms",

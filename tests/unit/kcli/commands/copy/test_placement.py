@@ -36,6 +36,7 @@ JOURNAL_OF_2_0 = JOURNAL_OF_1_2 | {
     "round": JOURNAL_OF_1_2["round"] | {"routes": [["a", "b", 3, 3, 1048588, SARAMA, True]]},
     "partitioners": {"a": SARAMA},
     "ends": {"untilMs": 1000, "partitions": [["a", 0]]},
+    "sizes": [["b", 0, 50]],
 }
 
 
