@@ -21,7 +21,7 @@ def read(paths: Sequence[str]) -> Manifest:
     """
     sources = list[list[Node]]()
     gaps = list[Gap]()
-    writers = dict[str, foreign_defaults.Writer]()
+    generated = set[str]()
     for path in paths:
         sources.append([])
         for file in yaml_nodes.files_of(path):
@@ -31,8 +31,8 @@ def read(paths: Sequence[str]) -> Manifest:
             if documents and pruning.is_truncated_export(text, documents) and not text.endswith(("\n", "\r")):
                 advice = "Export it again. If it is complete, remove its first line."
                 raise ConfigurationError(f"{file} is an export that is truncated in the middle of a line", advice)
-            if writer := foreign_defaults.writer_of(text):
-                writers[file] = writer
+            if foreign_defaults.is_generated(text):
+                generated.add(file)
             sources[-1] += documents
             gaps += pruning.gaps_of(file, text, documents)
         # A failed `export > file` leaves an empty file.
@@ -40,7 +40,7 @@ def read(paths: Sequence[str]) -> Manifest:
             raise ConfigurationError(
                 f"{path} is empty", "'kcli manifest export' writes the manifest of a running cluster."
             )
-    return reading.read_manifest(sources, os.environ, catalog(), writers)._replace(gaps=tuple(gaps))
+    return reading.read_manifest(sources, os.environ, catalog(), generated)._replace(gaps=tuple(gaps))
 
 
 def load(paths: Sequence[str], rejected_from: Severity = Severity.BROKEN_RULE) -> Manifest:

@@ -147,10 +147,12 @@ def test_uneven_replicas_do_not_take_the_default_of_another_export(place):
     assert "the default replicas: 1 would also apply to stock.levels of kafka/stock.yaml" in rejection
 
 
-def test_an_export_without_its_defaults_shares_those_of_another(place):
+def test_an_export_without_its_defaults_shares_only_those_of_a_file_without_topics(place):
     place.script(TWO_TEAMS)
     billing = export(place, "billing")
     write_directory(place, billing=re.sub("defaults.*\n", "", billing), shop=export(place, "shop"))
+    assert (place.manifest("apply", "kafka", "--yes")[2], partition_counts(place)["billing.due"]) == (1, 1)
+    write_directory(place, usual="defaults: {partitions: 2}")
     assert place.manifest("apply", "kafka", "--yes")[2] == 0
     assert set(partition_counts(place).values()) == {2}
 
@@ -166,9 +168,10 @@ OVERLAYS_WITH_TOPICS = [
     ("overlay", "paths"),
     [
         ("defaults: {partitions: 5}", ["kafka"]),
-        *(
-            (text, ["kafka/base.yaml", "kafka/prod.yaml"])
-            for text in ["defaults: {partitions: 5}", *OVERLAYS_WITH_TOPICS]
+        ("defaults: {partitions: 5}", ["kafka/base.yaml", "kafka/prod.yaml"]),
+        (
+            "defaults: {partitions: 5}\ntopics: {shop.carts: {}, shop.clicks: {}}",
+            ["kafka/base.yaml", "kafka/prod.yaml"],
         ),
     ],
 )
@@ -177,6 +180,35 @@ def test_the_defaults_of_an_overlay_apply_to_an_export(place, overlay, paths):
     write_directory(place, base=export(place, "shop"), prod=overlay)
     assert place.manifest("apply", *paths, "--yes")[2] == 0
     assert partition_counts(place)["shop.carts"] == 5
+
+
+@pytest.mark.parametrize("overlay", OVERLAYS_WITH_TOPICS)
+def test_the_defaults_of_a_further_argument_with_topics_change_no_existing_topic_of_another(place, overlay):
+    """The shell turns kafka/* into these arguments."""
+    place.script(TWO_TEAMS)
+    before = partition_counts(place)
+    write_directory(place, base=export(place, "shop"), prod=overlay)
+    _, error, code = place.manifest("apply", "kafka/base.yaml", "kafka/prod.yaml", "--yes")
+    assert (code, partition_counts(place)) == (1, before)
+    assert "partitions: 5 would also apply to shop.carts, shop.clicks of kafka/base.yaml" in error
+    write_directory(place, shared="defaults: {partitions: 5}")
+    assert place.manifest("apply", "kafka/base.yaml", "kafka/prod.yaml", "kafka/shared.yaml", "--yes")[2] == 0
+    assert partition_counts(place)["shop.carts"] == 5
+
+
+def test_an_overlay_with_topics_creates_the_topics_of_its_base_and_can_be_repeated(place):
+    write_directory(place, base=FIRST, prod=LAST)
+    assert [place.manifest("apply", "kafka/base.yaml", "kafka/prod.yaml", "--yes")[2] for _ in range(2)] == [0, 0]
+    assert partition_counts(place) == {"a": 3, "b": 3}
+
+
+@pytest.mark.parametrize("name", ["earlier", "later"])
+def test_an_existing_topic_without_a_count_does_not_take_the_default_of_a_neighbor(place, name):
+    place.script("topic a 1:1:1")
+    write_directory(place, **{name: "topics: {a: {}}"}, its_neighbor=LAST)
+    _, error, code = place.manifest("apply", "kafka", "--yes")
+    assert (code, f"would also apply to a of kafka/{name}.yaml" in error) == (1, True)
+    assert partition_counts(place) == {"a": 1}
 
 
 @pytest.mark.parametrize(
