@@ -7,7 +7,7 @@ Changes are written into the entry before they are sent. So after a kill it may 
 import hashlib
 import json
 import os
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from typing import NamedTuple
 
@@ -170,6 +170,10 @@ class Recorder:
             (resource, field) for resource in state if resource.section == BROKERS for field in state[resource]
         )
         self._confirmed = self.record = undo.with_topic_ids(undo.with_changes(self._confirmed, changes), state)
+
+    def correct_factors(self, factors: Mapping[str, tuple[str, str]]) -> None:
+        """Record other old and new replication factors of topics than the cluster shows. Call this between batches."""
+        self._confirmed = self.record = undo.with_previous_factors(self._confirmed, factors)
 
     def _update(self, entry: str, outcome: str) -> None:
         JOURNAL.complete(entry, outcome=outcome, changes=self._rows())

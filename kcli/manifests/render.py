@@ -177,6 +177,10 @@ def rejected(plan: Plan) -> tuple[str, ...]:
     return ("The plan cannot be applied, and nothing was changed:", *(f"  {line}" for line in lines))
 
 
+def moved_by_others(topics: Sequence[str]) -> str:
+    return f"Somebody else is also changing the replication factor of {few_of(topics)}, so undo will not restore it."
+
+
 def progress(step: Step, number: int, total: int) -> str:
     """Return the progress line for a batch that is starting, whose `number` is from 1 to `total`."""
     return f"[{number}/{total}] {ACTIVITIES[step]}"

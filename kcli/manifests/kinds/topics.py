@@ -32,6 +32,8 @@ from kcli.manifests.model import (
 )
 from kcli.manifests.notation import rules, values
 from kcli.manifests.notation.node_reader import NodeReader
+from kcli.reassignments.rules.partition_status import partitions_of
+from kcli.reassignments.runs.ended_moves import with_newest_replicas
 from kcli.topics.changes import delete_existing_topics
 from kcli.topics.plan import internal_topics
 from kcli.topics.plan.selection import MIN_ISR, NEW_NAME, NEW_NAME_RULE
@@ -201,11 +203,18 @@ def read_replica_counts(admin: Admin, names: Sequence[str]) -> dict[TopicPartiti
     return {partition: count for topic in topics for partition, count in _replica_counts(topic, moves).items()}
 
 
+def read_target_replicas(admin: Admin, names: Sequence[str]) -> dict[TopicPartition, Sequence[int]]:
+    """Return the replicas that each partition of these topics will have when its reassignment, if any, has ended."""
+    topics, moves = _topics_and_moves(admin, names)
+    return {key: moves[key].target if key in moves else state.replicas for key, state in partitions_of(topics).items()}
+
+
 def _topics_and_moves(admin: Admin, names: Sequence[str]) -> tuple[Sequence[Topic], dict[TopicPartition, Reassignment]]:
     # A partition has more replicas while it moves, and a move may begin or end between two requests.
     moves = moves_in_progress(admin)
     topics = admin.describe_topics(names)
-    return topics, moves | moves_in_progress(admin)
+    moves |= moves_in_progress(admin)
+    return with_newest_replicas(admin, topics, moves), moves
 
 
 def _replica_counts(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> dict[TopicPartition, int]:

@@ -36,18 +36,34 @@ def with_changes(record: Record, changes: Iterable[Change]) -> Record:
     """Return a manifest run's undo record (the old and new value of each field) extended by `changes`.
 
     The old value in `changes` replaces the recorded one if a killed run never sent the recorded change. A topic whose
-    replicas are only partly added keeps its recorded replication factor.
+    replicas are only partly added, or also by somebody else, keeps its recorded replication factor.
     """
     result = dict(record)
     for change in changes:
         fields = dict(result.get(change.resource, {}))
         for field, new in change.new.items():
             old = change.old[field]
-            if field in fields and (old == fields[field][1] or (field == REPLICAS and RANGE in (old or ""))):
+            if field in fields and (old == fields[field][1] or (field == REPLICAS and _is_mixed(old, *fields[field]))):
                 old = fields[field][0]
             fields[field] = old, new
         result[change.resource] = fields
     return result
+
+
+def _is_mixed(factor: str | None, recorded_old: str | None, recorded_new: str | None) -> bool:
+    return RANGE in (factor or "") or RANGE in (recorded_old or "") or recorded_old == recorded_new
+
+
+def replication_factors(record: Record) -> dict[str, tuple[str, str]]:
+    """Return the old and the new replication factor of the topics that a manifest run has started to move."""
+    sides = {name: record[Resource(TOPICS, name)][REPLICAS] for name in moved_topics(record)}
+    return {name: (str(old), str(new)) for name, (old, new) in sides.items()}
+
+
+def with_previous_factors(record: Record, factors: Mapping[str, tuple[str, str]]) -> Record:
+    """Return the record with these old and new replication factors of topics."""
+    resources = {Resource(TOPICS, name): sides for name, sides in factors.items()}
+    return {**record, **{key: {**record.get(key, {}), REPLICAS: sides} for key, sides in resources.items()}}
 
 
 def with_topic_ids(record: Record, state: State) -> Record:

@@ -1244,6 +1244,22 @@ CHANGES = (
         tests=("tests/unit/kcli/commands/manifest/test_reading.py",),
     ),
     GuardBug(
+        name="an-overlay-changes-other-topics",
+        file="kcli/manifests/plan/foreign_defaults.py",
+        old="if name not in listed:",
+        new="if False:",
+        harm="an existing topic gets the partitions of another team's file",
+        tests=("tests/unit/kcli/commands/manifest/test_directories.py",),
+    ),
+    GuardBug(
+        name="a-manifest-owns-every-move",
+        file="kcli/manifests/execution.py",
+        old="if previous:",
+        new="if False:",
+        harm="undo removes a colleague's replica",
+        tests=("tests/unit/kcli/commands/manifest/test_apply.py",),
+    ),
+    GuardBug(
         name="a-neighbors-defaults-apply",
         file="kcli/manifests/plan/foreign_defaults.py",
         old="if foreign.overrides]",

@@ -282,6 +282,32 @@ def test_a_first_run_does_not_take_a_colleagues_replica_for_its_own_progress(pla
     assert (place.manifest(*GROW, "--yes")[2], replica_counts(place)) == (0, [2, 2])
 
 
+@pytest.mark.parametrize("indexes", [(0,), (0, 1)])
+def test_undo_keeps_the_replicas_that_a_colleague_was_adding(place, indexes):
+    place.script("topic t 1:1:1 1:1:1\nsteps 60")
+    place.write("topics: {t: {replicas: 2, segment.ms: 2s}}")
+    for index in indexes:
+        move(place, ("t", index), (1, 2))
+    _, error, code = place.manifest(*GROW, "--yes")
+    assert (code, "so undo will not restore it" in error) == (0, True)
+    assert place.manifest(*UNDO)[2] == 0
+    assert (replica_counts(place), "segment.ms" in place.world.configs["t"]) == ([2, 2], False)
+
+
+@pytest.mark.parametrize("ended", [(), (1,), (0, 1, 2)])
+def test_undo_keeps_the_replicas_that_a_colleague_adds_while_a_resumed_run_asks(growing, monkeypatch, ended):
+    def meanwhile():
+        own = growing.world.moves[TopicPartition("t", 1)]
+        move(growing, ("t", 1), next(other for other in ((1, 2, 3), (1, 2, 4)) if {*other} != {*own.target}))
+        finish(growing, *ended)
+        growing.script("steps 8")
+
+    monkeypatch.setattr(sys, "stdin", Answer(meanwhile))
+    assert growing.manifest(*GROW)[2] == 0
+    assert "different numbers of replicas, 1..3" in growing.data(*UNDO)["notes"][0]
+    assert replica_counts(growing) == [3, 3, 3]
+
+
 def test_a_topic_that_is_deleted_before_its_replicas_change_is_a_conflict(growing, monkeypatch):
     monkeypatch.setattr(sys, "stdin", Answer(lambda: (finish(growing, 0, 1, 2), growing.world.topics.pop("t"))))
     _, error, code = growing.manifest(*GROW)

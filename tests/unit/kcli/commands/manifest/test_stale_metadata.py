@@ -29,6 +29,16 @@ def test_a_manifest_does_not_move_a_partition_back(ended_move):
     assert (replicas(ended_move, "t"), ended_move.world.moves) == ([{1, 2, 3}], {})
 
 
+@pytest.mark.parametrize(("factor", "changes"), [(2, 0), (3, 1)])
+def test_the_replication_factor_comes_from_the_broker_with_the_newer_leader_epoch(place, factor, changes):
+    place.world.add("t", [Partition(0, 1, (1, 3, 2), (1, 2), leader_epoch=4)])
+    moved = place.world.topics["t"]._replace(partitions=(Partition(0, 1, (1, 3), (1, 3), leader_epoch=5),))
+    place.world.describe_topics_at = lambda broker, names: [moved]
+    place.write(f"topics: {{t: {{replicas: {factor}}}}}")
+    data = place.data(*APPLY)
+    assert (len(data["changes"]), data["outcome"]) == (changes, "refused" if changes else "done")
+
+
 def test_an_ended_move_blocks_no_other_topic(ended_move):
     ended_move.write("topics: {other: {replicas: 2}}")
     assert (ended_move.manifest(*APPLY)[2], len(replicas(ended_move, "other")[0])) == (0, 2)
