@@ -4,7 +4,7 @@ import yaml
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from kcli.client.model import Partition
+from kcli.client.model import Broker, Partition
 from kcli.client.model.acls import OPERATIONS, Acl, AclEntry, ResourcePattern
 from kcli.commands.manifest import render
 from kcli.commands.manifest.plan.document import document_of
@@ -75,6 +75,7 @@ EVERYTHING = dict.fromkeys(("topics", "users", "quotas"), ("*",))
 @st.composite
 def clusters(draw):
     world = World()
+    world.brokers[1] = Broker(1, "localhost", 9092)
     for name, factors in draw(
         st.dictionaries(TOPIC_NAMES, st.lists(st.integers(2, 3), min_size=1, max_size=2))
     ).items():
