@@ -1,6 +1,7 @@
 """`manifest apply` and `undo` with concurrent changes, rejected requests, and kills of kcli."""
 
 import copy
+import json
 import re
 import shutil
 import sys
@@ -12,7 +13,7 @@ from kcli.errors import Failure
 from kcli.manifests import execution, journal
 from kcli.manifests.plan.access import AccessChange, Use, own_losses, warnings
 from kcli.manifests.plan.diff import make_plan
-from tests.support.fake_admin.world import World
+from tests.support.fake_admin.world import World, run
 from tests.support.running.terminal import TerminalText
 from tests.support.sample_data.manifest_texts import read
 from tests.unit.kcli.commands.manifest.conftest import Place
@@ -349,6 +350,24 @@ def test_a_resumed_run_clears_its_throttles_and_keeps_a_colleagues_and_a_permane
     assert (code, error.count("kcli reassign unthrottle --leftovers")) == (0, 1)
     shared = dict.fromkeys(RATES, "1000000")
     assert throttles(killed) == {"old": lists, "1": shared, "2": shared, "3": dict.fromkeys(RATES, "777")}
+
+
+@pytest.mark.parametrize("permanent", ["*", "1:3"])
+def test_permanent_throttles_survive_a_colleague_who_executes_and_applies_the_moves(place, tmp_path_factory, permanent):
+    place.script("topic t 1:1:1 1:13:13")
+    place.world.configs["t"] = {"follower.replication.throttled.replicas": permanent}
+    place.world.configs["1"] = dict.fromkeys(RATES, "7770000")
+    before = throttles(place)
+    place.write("topics: {t: {replicas: 2}}")
+    killed = killed_while_moving(place, tmp_path_factory, GROW)
+    (target,) = (list(each.target) for each in killed.world.moves.values())
+    home = tmp_path_factory.mktemp("colleague")
+    plan = {"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": target}]}
+    (home / "plan.json").write_text(json.dumps(plan))
+    assert run(["reassign", "execute", "plan.json", "--throttle", "5MB", "--additional"], killed.world, home)[2] == 0
+    killed.script("steps 20")
+    assert run(["reassign", "apply", "plan.json", "--yes", "--interval", "1"], killed.world, home)[2] == 0
+    assert (killed.manifest(*GROW, "--yes")[2], throttles(killed)) == (0, before)
 
 
 def test_a_resumed_run_clears_its_throttles_while_a_colleague_moves_the_same_topic(place, tmp_path_factory):
