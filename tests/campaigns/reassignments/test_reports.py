@@ -842,12 +842,14 @@ def test_a_dry_run_lists_a_topic_whose_other_partition_stays_throttled(story, an
     assert story.configs()["a"] != previous_lists
 
 
-def test_a_dry_run_lists_a_rate_that_a_shorter_plan_still_uses(story, ann):
+def test_a_dry_run_does_not_rely_on_the_end_of_a_shorter_plan(story, ann):
     story.topic("a", (0,), megabytes=40)
     story.topic("b", (0,))
     ann("execute PLAN --throttle 5MB", a=[(1,)])
     ann("execute PLAN --throttle 5MB --additional", b=[(1,)])
-    assert "clear the throttle of broker 1" in ann.data("apply PLAN --dry-run", b=[(1,)])["wouldChange"]
+    output, errors = ann("apply PLAN --dry-run", b=[(1,)])
+    assert "clear the throttle of broker 1" not in output
+    assert "Would keep the throttles on brokers 0,1 and topic a while other copies use them." in errors
     ann(f"apply PLAN {APPLY}", b=[(1,)])
     assert "1" not in story.configs()
 
