@@ -1,8 +1,8 @@
 """`verify` and `cancel` end by clearing throttles.
 
-Kafka's tool clears those of all brokers and of the plan's topics. Without dashes, the actions do so only for a plan
-that may have a throttle which the journal does not account for. Otherwise they restore what this machine has set, and
-keep permanent rates.
+Kafka's tool clears those of all brokers and of the plan's topics. Without dashes, the actions restore what this machine
+has set, and keep permanent rates. If the plan may have a throttle that the journal does not account for, they clear
+every rate that can be the plan's.
 """
 
 from collections.abc import Collection, Mapping
@@ -61,10 +61,11 @@ class Clearing(NamedTuple):
 def read(admin: Admin, plan: ReassignmentPlan, *, keeps_used: bool) -> PlanThrottles:
     cluster = admin.describe_cluster()
     alive = {broker.id for broker in cluster.brokers}
-    brokers = alive.union(*(target.replicas for target in plan.targets))
     topics = sorted({target.topic for target in plan.targets})
     described = cluster_throttles.describe_throttles(admin, alive, topics)
-    dead = sorted((brokers | throttle_configs.throttled_brokers(described)) - alive)
+    planned = {broker for target in plan.targets for broker in target.replicas}
+    involved = planned | throttle_configs.throttled_brokers(described)
+    dead = sorted(involved - alive)
     is_known = not any(isinstance(configs, Failure) for configs in described.values())
     in_force = throttle_configs.find_leftover(described)
     in_use = _used_by_others(admin, plan, in_force) if keeps_used else cluster_throttles.NOWHERE
@@ -73,12 +74,16 @@ def read(admin: Admin, plan: ReassignmentPlan, *, keeps_used: bool) -> PlanThrot
     if keeps_used and is_known and not (in_force.topics or plan.directories):
         # No rate applies to this plan. It was never started, had no throttle, or has been verified elsewhere.
         return PlanThrottles(cluster.id, (), (), in_force=cluster_throttles.NOWHERE, releases={})
+    kept = in_use
+    if keeps_used and is_known:
+        unrelated = throttle_configs.unrelated_brokers(throttle_configs.throttle_configs(described), involved)
+        kept = kept._replace(brokers=tuple(unrelated.union(kept.brokers)))
     return PlanThrottles(
         cluster.id,
-        brokers.difference(in_use.brokers),
-        [topic for topic in topics if topic not in in_use.topics],
+        (alive | planned).difference(kept.brokers),
+        [topic for topic in topics if topic not in kept.topics],
         dead,
-        in_force.without(in_use) if is_known else None,
+        in_force.without(kept) if is_known else None,
         in_use,
     )
 

@@ -1,6 +1,7 @@
 """What the commands report about a plan that has ended in part, and what later commands make of its journal entry."""
 
 import json
+import re
 from contextlib import contextmanager
 
 import pytest
@@ -657,12 +658,20 @@ def test_verify_clears_the_rates_of_a_user_who_may_not_read_them(story, ann):
     assert story.configs() == {}
 
 
-@pytest.mark.parametrize("line", ["verify PLAN", "--verify --reassignment-json-file PLAN"])
-def test_kafkas_form_and_the_plan_of_another_machine_clear_all_rates(story, ann, bob, permanent, line):
-    (ann if line.startswith("--") else bob)("execute PLAN --throttle 50MB", a=[(1,)])
+def test_kafkas_form_clears_all_rates(story, ann, permanent):
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
     story.play(10)
-    ann(line, a=[(1,)])
+    ann("--verify --reassignment-json-file PLAN", a=[(1,)])
     assert story.configs() == {}
+
+
+@pytest.mark.parametrize(("line", "seconds"), [("verify PLAN", 10), ("cancel PLAN", 0)])
+def test_the_plan_of_another_machine_keeps_the_rates_of_unrelated_brokers(story, ann, bob, permanent, line, seconds):
+    bob("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(seconds)
+    assert not re.search(r"Would clear.* brokers? [\d,]*3", ann(f"{line} --dry-run", a=[(1,)])[1])
+    ann(line, a=[(1,)])
+    assert story.configs() == {"3": permanent["3"]}
 
 
 @pytest.mark.parametrize("line", ["verify PLAN", "cancel PLAN"])

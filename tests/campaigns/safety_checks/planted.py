@@ -1000,6 +1000,14 @@ MOVING = (
         tests=(f"{REPORT_TESTS}::test_a_plan_without_a_throttle_keeps_permanent_rates_on_any_machine",),
     ),
     GuardBug(
+        name="verify-clears-the-rates-of-unrelated-brokers",
+        file="kcli/reassignments/throttles/throttle_configs.py",
+        old=" if values.isdisjoint(of_plan)}",
+        new=" if False}",
+        harm="verify and cancel delete the permanent rates of brokers that another machine's plan has not used",
+        tests=(f"{REPORT_TESTS}::test_the_plan_of_another_machine_keeps_the_rates_of_unrelated_brokers",),
+    ),
+    GuardBug(
         name="an-election-is-advised-beside-a-new-replica",
         file="kcli/reassignments/fencing.py",
         old="if running and running.isdisjoint(move.adding):",
