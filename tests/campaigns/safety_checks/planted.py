@@ -839,9 +839,17 @@ MOVING = (
     GuardBug(
         name="an-emptied-directory-keeps-its-cordon",
         file="kcli/reassignments/cordons.py",
-        old="if not _may_have_dynamic_configs(admin, change.broker):",
+        old="if not _may_have_dynamic_configs(admin, broker):",
         new="if True:",
         harm="a broker ignores its dynamic configs once the directory is removed",
+        tests=("tests/unit/kcli/reassignments/test_cordons.py",),
+    ),
+    GuardBug(
+        name="a-drain-cordons-a-directory-beside-dynamic-configs",
+        file="kcli/reassignments/cordons.py",
+        old="(ALL_LOG_DIRS in after or not ",
+        new="(True or not ",
+        harm="a broker ignores its dynamic configs once the directory of an unfinished drain is removed",
         tests=("tests/unit/kcli/reassignments/test_cordons.py",),
     ),
     GuardBug(

@@ -44,7 +44,7 @@ def test_a_cluster_before_kafka_4_3_is_drained_without_a_cordon(tmp_path: Path) 
 
 
 @pytest.mark.parametrize(("config", "is_kept"), [("log.retention.ms", False), ("min.insync.replicas", True)])
-def test_a_cluster_wide_config_ends_the_cordon_of_an_emptied_directory(config, is_kept, tmp_path: Path) -> None:
+def test_a_cluster_wide_config_keeps_a_directory_from_being_cordoned(config, is_kept, tmp_path: Path) -> None:
     class WithDefault(World):
         def _of_broker(self, name):
             return (*super()._of_broker(name), ConfigEntry(config, "1", "DYNAMIC_DEFAULT_BROKER_CONFIG"))
@@ -52,4 +52,18 @@ def test_a_cluster_wide_config_ends_the_cordon_of_an_emptied_directory(config, i
     script = Script(tmp_path)
     script.world = WithDefault()
     assert "exit" not in script("broker 1\ndirs 1 /a /b\nkcli reassign drain 1:/b --yes --interval 1")
-    assert script.world.configs["1"] == ({"cordoned.log.dirs": "/b"} if is_kept else {})
+    assert script.world.configs.get("1", {}) == ({"cordoned.log.dirs": "/b"} if is_kept else {})
+
+
+def test_an_unfinished_drain_leaves_no_cordon_on_a_broker_with_dynamic_configs(tmp_path: Path) -> None:
+    script = Script(tmp_path)
+    script("broker 1\ndirs 1 /a /b\ntopic orders 1:1:1\nset 1 log.retention.ms=-1\nrefuse 31 alter_replica_log_dirs")
+    assert script("kcli reassign drain 1:/a --yes --interval 1").endswith("exit 1")
+    assert "incremental_alter_configs" not in script.world.requests
+
+
+def test_a_finished_drain_lifts_an_earlier_cordon_on_a_broker_with_dynamic_configs(tmp_path: Path) -> None:
+    script = Script(tmp_path)
+    script("broker 1\ndirs 1 /a /b\ntopic orders 1:1:1\nset 1 log.retention.ms=-1\nset 1 cordoned.log.dirs=/a\nsettle")
+    assert "exit" not in script("kcli reassign drain 1:/a --yes --interval 1")
+    assert script.world.configs["1"] == {"log.retention.ms": "-1"}
