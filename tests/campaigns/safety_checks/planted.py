@@ -1024,6 +1024,17 @@ MOVING = (
         tests=(f"{FENCING_TESTS}::test_an_unclean_election_is_advised_only_if_it_cannot_choose_an_unfinished_copy",),
     ),
     GuardBug(
+        name="an-unclean-election-chooses-an-unfinished-copy",
+        file="kcli/commands/leader_election/plan.py",
+        old="if change.elected in new_replicas and any(",
+        new="if False and any(",
+        harm="the original replicas are cut to a half-copied log",
+        tests=(
+            "tests/golden/test_commands.py"
+            "::test_command_output_matches_its_golden_file[leader_election/moving_partitions]",
+        ),
+    ),
+    GuardBug(
         name="unclean-elections-are-enabled-beside-a-new-replica",
         file="kcli/reassignments/fencing.py",
         old="if not running:",
