@@ -95,8 +95,7 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
     run(*git, "add", "--", ROOT, f":(exclude){ROOT / 'tests'}", **no_configs)
     run(*git, "-c", "user.name=test", "-c", "user.email=", "commit", "--quiet", "--message", "All", **no_configs)
     url = f"git+{repository.as_uri()}"
-    # Scripts of earlier releases select their compiled build with this variable, and must still install kcli.
-    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", directory, url, KCLI_COMPILE="1")
+    run(sys.executable, "-m", "pip", "wheel", "--quiet", "--no-deps", "--wheel-dir", directory, url)
     (built,) = directory.glob("*.whl")
     return built
 
