@@ -1,4 +1,5 @@
 import sqlite3
+from contextlib import closing
 
 import pytest
 from hypothesis import given
@@ -75,6 +76,40 @@ def test_two_monitors_list_each_partition_of_an_event_once(tmp_path) -> None:
     History(path).add(polls[2].at_ms, {}, find_changes(polls[0], polls[2]), polls[0])
     texts = [change.text for change in History(path).changes(0)]
     assert texts == ["Partition with a new leader: t-1", "Partition with a new leader: t-0"]
+
+
+HISTORY_OF_1_2_1 = """
+pragma user_version = 1;
+create table series (id integer primary key, kind text, name text, measure text, unique (kind, name, measure));
+create table samples (span integer, at_ms integer, numbers blob, primary key (span, at_ms)) without rowid;
+create table changes (at_ms integer, tone text, text text, unique (at_ms, text));
+insert into series values (1, 'group', 'g', 'lag');
+insert into samples values (0, 1700000000000, x'780163640081070e0002100122');
+insert into changes values (1700000000000, 'neutral', 'Partition with a new leader: t-0');
+"""
+HISTORY_OF_2_0_0 = f"""{HISTORY_OF_1_2_1}
+create table changed_names (at_ms integer, what text, names blob);
+insert into changed_names values (1700000000000, 'with a new leader', cast('["t-0"]' as blob));
+"""
+
+
+@pytest.mark.parametrize(
+    ("script", "new_event"),
+    [
+        pytest.param(HISTORY_OF_1_2_1, "2 partitions with a new leader: t-0, t-1", id="1.2.1"),
+        pytest.param(HISTORY_OF_2_0_0, "Partition with a new leader: t-1", id="2.0.0"),
+    ],
+)
+def test_the_history_of_a_release_opens_whole_and_is_continued(tmp_path, script, new_event) -> None:
+    path, stored_ms = str(tmp_path / "x.sqlite"), 1_700_000_000_000
+    with closing(sqlite3.connect(path)) as database:
+        database.executescript(script)
+    before = poll(tmp_path, "broker 1 2\ntopic t 1:12:12 1:12:12")._replace(at_ms=stored_ms - 1000)
+    after = poll(tmp_path, "broker 1 2\ntopic t 2:12:12 2:12:12")._replace(at_ms=stored_ms + 1000)
+    history = History(path)
+    history.add(after.at_ms, {LAG_OF_G: 9.0}, find_changes(before, after), before)
+    assert history.values([LAG_OF_G], stored_ms, after.at_ms) == ([stored_ms, after.at_ms], [[7.0, 9.0]])
+    assert [change.text for change in history.changes(0)] == [new_event, "Partition with a new leader: t-0"]
 
 
 def test_file_that_is_not_a_history_is_rejected_and_left_unchanged(tmp_path) -> None:
