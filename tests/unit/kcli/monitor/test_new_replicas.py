@@ -27,6 +27,8 @@ def missing_after(polls):
         pytest.param([MOVING, RETARGETED, RETARGETED], {}, id="another target"),
         pytest.param([MOVING, UNLISTED], {}, id="a move ends during a poll"),
         pytest.param([AT_REST, UNLISTED], {}, id="a move is never listed"),
+        pytest.param([AT_REST, UNLISTED, RETARGETED], {}, id="a move is listed only with its second target"),
+        pytest.param(["topic u 1:12:12", "topic t 1:12:1"], {"t-0": {2}}, id="a new topic"),
         pytest.param([AT_REST, UNLISTED, UNLISTED], {"t-0": {3}}, id="a replica stays out of sync without a move"),
         pytest.param([MOVING, UNLISTED, UNLISTED], {"t-0": {3}}, id="a replica stays out of sync after its move"),
         pytest.param([MOVING, "topic t 1:1423:1\nmove t 0 +4 -23"], {"t-0": {2}}, id="an original replica fails"),
@@ -60,7 +62,25 @@ def test_a_move_is_out_of_sync_if_nothing_is_copied_for_two_minutes(tmp_path, si
 @pytest.mark.parametrize("silent_minute", [3, 4])
 def test_a_move_keeps_hanging_if_its_broker_once_reports_no_sizes(tmp_path, silent_minute):
     moving = poll(tmp_path, f"broker 1 2 3\n{MOVING}")
+    measured = moving._replace(disks=DISKS, copied={(TopicPartition("t", 0), 3): 5})
+    silent = moving._replace(disks={}, copied={})
     polls = (
-        moving._replace(clock_ms=60_000 * minute, disks={} if minute == silent_minute else DISKS) for minute in range(5)
+        (silent if minute == silent_minute else measured)._replace(clock_ms=60_000 * minute) for minute in range(5)
     )
     assert missing_after(polls) == {"t-0": {3}}
+
+
+def test_the_time_that_a_new_replica_was_in_sync_does_not_count_as_hanging(tmp_path):
+    polls = (
+        poll(tmp_path, f"broker 1 2 3 4\ntopic t 1:3412:{isr}\nmove t 0 +3 +4 -1 -2", 60_000 * minute)._replace(
+            disks=DISKS, copied={(TopicPartition("t", 0), 4): minute}
+        )
+        for minute, isr in enumerate(["123", "123", "123", "12"])
+    )
+    assert missing_after(polls) == {}
+
+
+def test_a_new_replica_is_out_of_sync_if_its_broker_is_not_listed(tmp_path):
+    moving = poll(tmp_path, f"broker 1 2 3\n{MOVING}")
+    cluster = moving.cluster._replace(brokers=moving.cluster.brokers[:2])
+    assert missing_after([moving._replace(cluster=cluster)]) == {"t-0": {3}}

@@ -254,6 +254,20 @@ def test_a_rule_finds_an_old_record_behind_a_newer_one_and_keeps_it_in_sight(mon
     assert monitor.behind(6, "commit wide wide 0 2") == {"wide": 7140}
 
 
+def test_implausible_timestamps_do_not_hide_a_late_partition_from_a_rule(monitor):
+    monitor.rules = [AlertRule(BEHIND, 600)]
+    changes = UNEVEN.replace(GROUP, "group g Classic consumer Empty").replace(f"500 {MINUTE_AGO}", "500 1000")
+    monitor.behind(0, changes)
+    assert monitor.behind(1) == {"g": 3600}
+
+
+def test_a_place_is_undecided_only_behind_a_record_that_is_not_late():
+    late, at_recent, behind_recent = (TopicPartition("t", number) for number in range(3))
+    check = AgeCheck(1000, [(late, 5), (at_recent, 5), (behind_recent, 5)], "g")
+    recent_offsets = {(late, 1000): 6, (at_recent, 1000): 5, (behind_recent, 1000): 4}
+    assert check.undecided_places(recent_offsets) == [(behind_recent, 5)]
+
+
 def test_a_rule_about_lag_does_not_look_for_late_partitions(monitor):
     monitor.rules = [AlertRule("lag", 600)]
     assert monitor.behind(0, UNEVEN.replace(GROUP, "group g Classic consumer Empty")) == {"g": 60}
