@@ -9,7 +9,7 @@ import jsonschema
 import pytest
 
 from kcli.reassignments.runs.stop_requests import Stopped, StopRequests
-from kcli.reassignments.throttles.throttle_configs import DIRECTORY_RATE
+from kcli.reassignments.throttles.throttle_configs import DIRECTORY_RATE, LEADERS
 from tests.support.fake_admin.world import Script, World, run
 from tests.support.running.terminal import TerminalText
 
@@ -187,6 +187,34 @@ def test_only_the_moving_partitions_are_throttled(world: World, tmp_path: Path) 
     first, second = configs_at(3, world, "orders"), configs_at(6, world, "orders")
     run_json("apply plan.json --throttle 9 --batch-size 1 --interval 1", world, tmp_path)
     assert ({*first.values()}, {*second.values()}) == ({"0:2,0:3", "0:1"}, {"1:2,1:3", "1:4"})
+
+
+@pytest.mark.parametrize("permanent", ["*", "0:3", "0:2,0:3,1:2,1:3"])
+@pytest.mark.parametrize("start", [["execute plan.json --throttle 9"], ["execute plan.json", "throttle 9"]])
+@pytest.mark.parametrize("end", ["verify plan.json --wait", "apply plan.json --interval 1", "cancel plan.json"])
+def test_permanent_throttled_replicas_outlast_a_plan_that_lists_them_too(
+    permanent: str, start: list[str], end: str, world: World, tmp_path: Path
+) -> None:
+    world.configs["orders"] = {LEADERS: permanent}
+    plan = {"version": 1, "partitions": [{**ORDERS[0], "replicas": [1, 2]}]}
+    (tmp_path / "plan.json").write_text(json.dumps(plan))
+    world.steps = None if end.startswith("cancel") else 5
+    for line in (*start, end):
+        out, err, code = run(["reassign", *line.split()], world, tmp_path)
+        assert code == 0, out + err
+    assert set_configs(world) == {"orders": {LEADERS: permanent}}
+
+
+def test_the_throttled_replicas_that_another_machine_has_listed_for_a_plan_are_not_permanent(
+    world: World, tmp_path: Path, tmp_path_factory: pytest.TempPathFactory
+) -> None:
+    plan = {"version": 1, "partitions": [{**ORDERS[0], "replicas": [1, 2]}]}
+    world.steps = None
+    for home in (tmp_path_factory.mktemp("colleague"), tmp_path):
+        (home / "plan.json").write_text(json.dumps(plan))
+        assert run(["reassign", "execute", "plan.json", "--throttle", "9"], world, home)[2] == 0
+    assert run(["reassign", "cancel", "plan.json"], world, tmp_path)[2] == 0
+    assert set_configs(world) == {}
 
 
 def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) -> None:
