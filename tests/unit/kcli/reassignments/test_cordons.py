@@ -67,3 +67,9 @@ def test_a_finished_drain_lifts_an_earlier_cordon_on_a_broker_with_dynamic_confi
     script("broker 1\ndirs 1 /a /b\ntopic orders 1:1:1\nset 1 log.retention.ms=-1\nset 1 cordoned.log.dirs=/a\nsettle")
     assert "exit" not in script("kcli reassign drain 1:/a --yes --interval 1")
     assert script.world.configs["1"] == {"log.retention.ms": "-1"}
+
+
+def test_a_whole_broker_is_cordoned_although_it_has_dynamic_configs(tmp_path: Path) -> None:
+    script = Script(tmp_path)
+    assert "exit" not in script(f"{CLUSTER}\nset 2 log.retention.ms=-1\n{DRAIN}")
+    assert script.world.configs["2"] == {"log.retention.ms": "-1", "cordoned.log.dirs": "*"}

@@ -48,3 +48,11 @@ def test_a_dead_replica_that_all_brokers_list_can_be_dropped(place):
     place.script("topic t 1:124:12")
     place.write("topics: {t: {replicas: 2}}")
     assert (place.manifest(*APPLY)[2], replicas(place, "t")) == (0, [{1, 2}])
+
+
+def test_the_replicas_of_healthy_partitions_are_read_from_one_broker(place):
+    place.script("topic t 1:12:12")
+    asked = []
+    place.world.describe_topics_at = lambda broker, names: asked.append(broker) or []
+    place.write("topics: {t: {replicas: 2}}")
+    assert (place.manifest("diff", "kafka.yaml")[2], asked) == (0, [])

@@ -94,3 +94,9 @@ def test_a_default_rate_is_known_beside_the_rate_of_a_broker_and_holds_without_o
     assert [configs[key] for key in keys] == [None, "50"]
     assert [throttle_configs.value_in_force(key, configs) for key in keys] == ["10", "50"]
     assert configs[ConfigKey(throttle_configs.DEFAULT, "2", name)] == "10"
+
+
+def test_a_broker_is_unrelated_to_a_plan_unless_it_shares_a_rate_with_an_involved_one() -> None:
+    rates = {1: "500", 2: "500", 3: "777", 4: None}
+    configs = {ConfigKey("broker", str(broker), throttle_configs.LEADER_RATE): rate for broker, rate in rates.items()}
+    assert throttle_configs.unrelated_brokers({**configs, ConfigKey("topic", "t", LEADERS): "0:1"}, {1}) == {3}
