@@ -2,6 +2,7 @@
 
 1a2b3c4d           the CRC-32 of the bytes
 1a2b3c4d-5e6f7a8b  and that of the decoded value, if only a registry's schema can compare it with the bytes
+1a2b3c4d-5e6f7a8b  or that of its exact text, if the line does not say which format or schema file has decoded it
 """
 
 import json
@@ -17,7 +18,14 @@ _NEGATIVE_ZERO = re.compile(rb"-0\.0\b")
 
 def of_record(data: bytes, decoded_json: bytes, schema_type: object) -> str:
     checksum = f"{crc32(data):08x}"
-    return checksum if schema_type in (None, "JSON") else f"{checksum}-{_of_json(decoded_json)}"
+    if schema_type is None:
+        return f"{checksum}-{crc32(decoded_json):08x}"
+    return checksum if schema_type == "JSON" else f"{checksum}-{_of_json(decoded_json)}"
+
+
+def is_as_consumed(checksum: object, data: bytes, decoded_json: bytes) -> bool:
+    """Return whether a line without a schema has the very bytes and decoded value that the consumer printed."""
+    return checksum == of_record(data, decoded_json, None)
 
 
 def has_other_bytes(checksum: object, data: bytes) -> bool:

@@ -184,6 +184,20 @@ def test_a_restore_without_the_registry_accepts_lines_that_a_tool_has_reworded(r
     assert produced_records([line], "")[0][0].value == value
 
 
+def test_lines_that_were_printed_with_a_schema_file_need_it_only_after_an_edit(tmp_path):
+    file = tmp_path / "numbers.avsc"
+    file.write_text('{"type": "array", "items": "long"}')
+    values = [b"\2" + framing.varint(number) + b"\0" for number in (LARGE, 7)]
+    records = [Record(0, 0, None, value, ()) for value in values]
+    line, other_line = consumed_lines(records, value_format=Format("avro", schema_file=str(file)))
+    produced, warnings = produced_records([line, other_line], "")
+    assert ([record.value for record in produced], warnings) == (values, [])
+    edits = [line.replace(b"%d" % LARGE, b"%d" % (LARGE + 1)), changed(other_line, value="\2\4\0")]
+    for edit in edits:
+        with pytest.raises(Failure, match="the bytes of value would be sent"):
+            produced_records([edit], "")
+
+
 def test_lines_without_checksums_are_restored_and_edited(registry_url):
     line = changed(LINE, without=["value_checksum"])
     assert produced_records([line], "")[0][0].value == RECORD.value
