@@ -330,6 +330,13 @@ def test_a_copy_into_a_shorter_retention_needs_a_confirmation(
         assert (data["result"]["records"], len(data["warnings"])) == (100, 1)
 
 
+def test_old_records_need_no_confirmation_if_the_target_gives_them_new_timestamps(broker, copy) -> None:
+    source = create_topic(broker.bootstrap, retention_ms="-1")
+    target = create_topic(broker.bootstrap, message_timestamp_type="LogAppendTime")
+    produce(broker.bootstrap, source, VALUES, timestamp=hours_ago(170))
+    assert copy(f"{source} --to-topic {target}")["result"]["records"] == 100
+
+
 def test_a_filtered_copy_stops_before_it_exceeds_the_retention_bytes(broker, copy, kcli) -> None:
     source, few, many = (create_topic(broker.bootstrap, retention_bytes=limit) for limit in ("-1", "500", "500"))
     produce(broker.bootstrap, source, VALUES)
@@ -413,6 +420,24 @@ def test_an_earlier_copy_of_the_middle_of_any_partition_is_recognized(broker, co
     _, err, code = kcli(f"copy {source} --to-topic {target}")
     assert (code, "It was probably copied with other options" in err) == (1, True)
     assert copy(f"{source} --to-topic {target} --from-offset 10")["result"]["records"] == 50
+
+
+def test_a_late_record_that_only_another_filter_selects_is_no_earlier_copy(broker, copy) -> None:
+    source, target = (create_topic(broker.bootstrap) for _ in range(2))
+    produce(broker.bootstrap, source, VALUES)
+    produce(broker.bootstrap, source, [b"late"], timestamp=hours_ago(1))
+    counts = [copy(f"{source} --to-topic {target} --grep {text}")["result"]["records"] for text in ("late", "value")]
+    assert counts == [1, 100]
+
+
+@pytest.mark.long
+def test_an_earlier_copy_of_a_late_record_is_recognized_with_another_partition_count(broker, copy, kcli) -> None:
+    source, target = create_topic(broker.bootstrap, partitions=2), create_topic(broker.bootstrap)
+    produce(broker.bootstrap, source, VALUES, partition=1)
+    produce(broker.bootstrap, source, [b"late"], partition=1, timestamp=hours_ago(1))
+    copy(f"{source} --to-topic {target} --grep late")
+    _, err, code = kcli(f"copy {source} --to-topic {target}")
+    assert (code, err.startswith(f"{target} ends with a record that would be copied")) == (1, True)
 
 
 def test_an_earlier_copy_is_recognized_in_another_partition(broker, kcli) -> None:

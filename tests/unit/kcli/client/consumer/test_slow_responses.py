@@ -128,3 +128,9 @@ def test_a_range_fails_if_the_awaited_response_is_cut_off(link, consumer):
     link.cut()
     with pytest.raises(Unreachable, match="No records of t-0 have arrived for 60 s"):
         list(ranges)
+
+
+def test_the_beginning_of_a_response_shows_that_its_partitions_are_served(link, consumer):
+    consumer.fetcher.assign({T0: 0})
+    link.begin_response(consumer, consumer.fetcher.poll)
+    assert consumer.fetcher.served_ms() == {T0: consumer.network.now_ms()}

@@ -86,3 +86,15 @@ def test_other_leader_epochs_show_no_loss(script, commit):
     script(f"epoch orders 0 4 2\ncommit billing orders 0 {commit}")
     backlog = look_up(script.world, "billing", ["orders"], ())
     assert (backlog.opening_lines(), backlog.outcome({})) == ([], ([], True))
+
+
+@pytest.mark.parametrize(
+    ("code", "is_complete"), [(ErrorCode.NOT_LEADER_OR_FOLLOWER, False), (ErrorCode.UNSUPPORTED_VERSION, True)]
+)
+def test_a_failed_check_of_the_epoch_is_reported_unless_the_broker_has_none(script, code, is_complete):
+    script("epoch orders 0 4 2\ncommit billing orders 0 5 3")
+    script.world.epoch_end_offsets = lambda epochs: dict.fromkeys(epochs, BrokerError(code))
+    backlog = look_up(script.world, "billing", ["orders"], ())
+    lines = [line.partition(":")[0] for line in backlog.opening_lines()]
+    assert lines == ([] if is_complete else ["Cannot check for lost records in orders-0"])
+    assert backlog.outcome({}) == ([], is_complete)
