@@ -11,6 +11,7 @@ import pytest
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
 from kcli.manifests import execution, journal
+from kcli.manifests.plan import undo
 from kcli.manifests.plan.access import AccessChange, Use, own_losses, warnings
 from kcli.manifests.plan.diff import make_plan
 from tests.support.fake_admin.world import World, run
@@ -474,3 +475,12 @@ def test_a_plan_warns_before_it_locks_out_its_own_user():
     plan = make_plan(read("manages: {users: [ci]}"), read("acls: {ci: [alter cluster]}").resources, prune=True)
     assert len([*own_losses("User:ci", plan.changes)]) == 1
     assert [*own_losses("User:ann", plan.changes)] == []
+
+
+def test_a_value_that_a_resumed_run_changes_again_is_undone_to_its_first_value():
+    def changes(old, new):
+        state = read(f"topics: {{t: {{retention.ms: {old}}}}}").resources
+        return make_plan(read(f"topics: {{t: {{retention.ms: {new}}}}}"), state, prune=False).changes
+
+    record = undo.with_changes(undo.with_changes({}, changes(1000, 2000)), changes(2000, 3000))
+    assert [*record.values()] == [{"retention.ms": ("1000", "3000")}]
