@@ -93,14 +93,17 @@ def _accounting_entries(
 ) -> Entries:
     """Return the plan's journal entries, unless it may have a throttle that they lack.
 
-    It may if somebody else has listed single replicas of its topics, or if the user cannot read what `execute` set.
+    It may if somebody else has listed its new replicas, or if the user cannot read what `execute` set.
     """
     if any(isinstance(result, BrokerError) and result.code in DENIALS for result in described.values()):
         return ()
     configs = throttle_configs.throttle_configs(described)
     entries = entries_of_plan(journal.recent_entries(cluster_id), plan)
     claims = unreleased_claims(entries)
-    lists = (key for key, value in configs.items() if key.kind == "topic" and ":" in (value or ""))
+    former = {target.topic_partition: target.replicas for entry in entries for target in entry.former}
+    targets = [target for target in plan.targets if target.topic_partition in former]
+    routes = throttle_configs.replication_routes((), targets, former)
+    lists = throttle_configs.replica_lists(throttle_configs.listed_routes(routes, configs))
     return entries if all(key in claims or key.name in in_use.topics for key in lists) else ()
 
 

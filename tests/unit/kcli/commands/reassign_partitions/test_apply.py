@@ -205,6 +205,16 @@ def test_permanent_throttled_replicas_outlast_a_plan_that_lists_them_too(
     assert set_configs(world) == {"orders": {LEADERS: permanent}}
 
 
+@pytest.mark.parametrize("throttle", ["", "--throttle 9"])
+def test_permanent_throttled_replicas_outlast_every_verify(throttle: str, world: World, tmp_path: Path) -> None:
+    world.configs["orders"] = {LEADERS: "0:3"}
+    (tmp_path / "plan.json").write_text(json.dumps({"version": 1, "partitions": [{**ORDERS[0], "replicas": [1, 2]}]}))
+    world.steps = 5
+    for line in (f"execute plan.json {throttle}", "verify plan.json --wait", "verify plan.json"):
+        assert run(["reassign", *line.split()], world, tmp_path)[2] == 0
+    assert set_configs(world) == {"orders": {LEADERS: "0:3"}}
+
+
 def test_the_throttled_replicas_that_another_machine_has_listed_for_a_plan_are_not_permanent(
     world: World, tmp_path: Path, tmp_path_factory: pytest.TempPathFactory
 ) -> None:
