@@ -851,6 +851,17 @@ def test_a_dry_run_lists_a_topic_whose_other_partition_stays_throttled(story, an
     assert story.configs()["a"] != previous_lists
 
 
+def test_a_dry_run_lists_a_topic_whose_whole_lists_the_finished_plan_has_written(story, ann):
+    story.topic("a", (0,), (0,))
+    ann("execute PLAN --throttle 5MB", a=[(1,)])
+    ann("execute PLAN --throttle 5MB --additional", a=[None, (1,)])
+    story.cluster.finish_copy(story.cluster.partition(("a", 1)), 1)
+    previous_lists = story.configs()["a"]
+    assert "clear the throttle of topic a" in ann.data("apply PLAN --dry-run", a=[None, (1,)])["wouldChange"]
+    ann(f"apply PLAN {APPLY}", a=[None, (1,)])
+    assert story.configs()["a"] != previous_lists
+
+
 def test_a_dry_run_does_not_rely_on_the_end_of_a_shorter_plan(story, ann):
     story.topic("a", (0,), megabytes=40)
     story.topic("b", (0,))
