@@ -1332,8 +1332,8 @@ RECORD_FORMATS = (
     GuardBug(
         name="edits-are-ignored",
         file="kcli/commands/console_producer/schema_check.py",
-        old="elif decoded_name in fields and not",
-        new="elif False and not",
+        old="if not self._has_format(part, data, record.headers, printed):",
+        new="if False:",
         harm="the producer stores the old bytes of an edited line",
         tests=("tests/unit/kcli/commands/console_producer/test_schema_check.py",),
     ),
