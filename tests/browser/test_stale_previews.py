@@ -78,12 +78,11 @@ def test_a_deleted_user_stays_deleted(editor, admin, user, button, values):
         ("Remove request_percentage of user dora", None),
     ],
 )
-def test_undo_restores_the_quota_that_was_replaced_and_not_the_previewed_one(editor, admin, user, button, values):
+def test_a_quota_that_was_changed_after_the_preview_stays(editor, admin, user, button, values):
     editor.go("security")
     editor.preview(button, values)
     admin.alter_client_quotas((("user", user),), {"request_percentage": 70})
-    editor.confirm()
-    editor.undo_last("-> 70")
+    editor.confirm_in_vain("Somebody else has changed request_percentage after the preview")
     assert admin.describe_client_quotas({"user": user}) == {(("user", user),): {"request_percentage": 70}}
 
 
@@ -105,14 +104,15 @@ def test_undo_keeps_a_quota_that_was_changed_after_its_preview(editor, admin, us
         ("log levels", "Change the level of", {"ERROR": True}, "--broker-logger", "kafka.request.logger=FATAL"),
     ],
 )
-def test_undo_restores_the_broker_config_that_was_replaced(editor, cluster, table, button, values, entity, config):
+def test_a_broker_config_that_was_changed_after_the_preview_stays(
+    editor, cluster, table, button, values, entity, config
+):
     name = config.partition("=")[0]
     editor.go("broker", name=2)
     editor.fill({f"Filter {table}": name})
     editor.preview(f"{button} {name}", values)
     run(cluster, "configs", "--alter", entity, "2", "--add-config", config)
-    editor.confirm()
-    editor.undo_last(name)
+    editor.confirm_in_vain(f"Somebody else has changed {name} after the preview")
     assert config in run(cluster, "configs", "--describe", entity, "2")
     run(cluster, "configs", "--alter", entity, "2", "--delete-config", name)
 
