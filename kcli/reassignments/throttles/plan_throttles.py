@@ -74,16 +74,16 @@ def read(admin: Admin, plan: ReassignmentPlan, *, keeps_used: bool) -> PlanThrot
     if keeps_used and is_known and not (in_force.topics or plan.directories):
         # No rate applies to this plan. It was never started, had no throttle, or has been verified elsewhere.
         return PlanThrottles(cluster.id, (), (), in_force=cluster_throttles.NOWHERE, releases={})
-    kept = in_use
+    kept_places = in_use
     if keeps_used and is_known:
         unrelated = throttle_configs.unrelated_brokers(throttle_configs.throttle_configs(described), involved)
-        kept = kept._replace(brokers=tuple(unrelated.union(kept.brokers)))
+        kept_places = kept_places._replace(brokers=tuple(unrelated.union(kept_places.brokers)))
     return PlanThrottles(
         cluster.id,
-        (alive | planned).difference(kept.brokers),
-        [topic for topic in topics if topic not in kept.topics],
+        (alive | planned).difference(kept_places.brokers),
+        [topic for topic in topics if topic not in kept_places.topics],
         dead,
-        in_force.without(kept) if is_known else None,
+        in_force.without(kept_places) if is_known else None,
         in_use,
     )
 
