@@ -3,6 +3,7 @@
 The lists of throttled replicas still describe its moves, even those that have finished since.
 """
 
+from collections.abc import Iterable
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
@@ -36,13 +37,32 @@ def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
     candidates = {**finished_moves(partitions, configs), **run.first.moves}
     moves = [*filter(run.task.serves_goal or is_planned, candidates.values())]
     relocating = {broker for copy in run.preview.moving for broker in copy.relocating}
-    claims = claims_of_listed_moves(moves, configs, relocating)
-    if not claims:
-        return EarlierAttempt()
-    is_recorded = any(entry.claims.keys() & claims.keys() for entry in run.history)
-    return EarlierAttempt(
-        frozenset(targets).union(move.topic_partition for move in moves), NO_CLAIMS if is_recorded else claims
-    )
+    listed = claims_of_listed_moves(moves, configs, relocating)
+    if any(entry.claims.keys() & listed.keys() for entry in run.history):
+        return EarlierAttempt(frozenset(targets).union(move.topic_partition for move in moves))
+    moves = _without_permanent_throttles(moves, run)
+    if claims := claims_of_listed_moves(moves, configs, relocating):
+        return EarlierAttempt(frozenset(targets).union(move.topic_partition for move in moves), claims)
+    return EarlierAttempt()
+
+
+def _without_permanent_throttles(moves: Iterable[Reassignment], run: PreparedRun) -> list[Reassignment]:
+    """Drop the finished moves that may never have happened.
+
+    One that only added replicas leaves the same lists as a permanent throttle of a partition's leader and followers.
+    So it counts only if the run raises the replication factor in that topic.
+    """
+    is_repeated = run.earlier is not None and run.earlier.outcome == "done"
+    growing_topics = {
+        target.topic
+        for target in run.plan.targets
+        if not is_repeated and len(target.replicas) > len(run.goal.former.get(target.topic_partition, target.replicas))
+    }
+    return [
+        move
+        for move in moves
+        if move.removing or move.topic_partition in run.first.moves or move.topic in growing_topics
+    ]
 
 
 def release_throttles(admin: Admin, attempt: EarlierAttempt) -> ClearedThrottles:

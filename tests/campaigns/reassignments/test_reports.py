@@ -10,7 +10,7 @@ from kcli.client.model.moves import TargetReplicas
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.clock import ModelClock
-from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, Disk
+from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS, Disk
 from tests.campaigns.reassignments.stories import MAX_SECONDS, MB, options, plan, write_plan
 from tests.support.fake_admin.world import run
 
@@ -686,7 +686,54 @@ def test_a_plan_without_a_throttle_keeps_permanent_rates_on_any_machine(story, a
     assert story.configs() == permanent
 
 
+@pytest.mark.parametrize("option", ["", "--throttle 9MB"])
+@pytest.mark.parametrize("second_target", [(0, 1), (0, 2)], ids=["nothing moves", "another partition moves"])
+def test_a_permanent_throttle_of_a_partition_in_place_outlasts_apply(story, ann, permanent, second_target, option):
+    story.topic("b", (0, 1), (0, 1))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY} {option}", b=[(0, 1), second_target])
+    assert story.configs() == before
+
+
+@pytest.mark.parametrize("target", [(2, 1), (0,)])
+def test_a_permanent_throttle_outlasts_a_repeated_rollback(story, ann, permanent, target):
+    story.topic("b", (0, 1))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY} --throttle 9MB", b=[target])
+    ann(f"rollback {APPLY}")
+    ann(f"rollback {APPLY}")
+    assert story.configs() == before
+
+
+def test_apply_clears_the_throttle_of_a_colleagues_finished_part_of_a_higher_replication_factor(story, ann, bob):
+    story.topic("a", (0,), (0,))
+    bob("execute PLAN --throttle 50MB", a=[(0, 1)])
+    story.play(10)
+    ann(f"apply PLAN {APPLY}", a=[(0, 1), (0, 1)])
+    assert story.configs() == {}
+
+
 # -- previews
+
+
+@pytest.mark.parametrize(
+    ("seconds", "line", "target", "topics"),
+    [(200, "apply PLAN", (1,), ["topic a"]), (0, "apply PLAN --force --throttle 50MB", (1, 0, 2), [])],
+    ids=["in place", "replaced"],
+)
+def test_a_dry_run_names_the_throttle_of_a_colleagues_move_that_the_run_clears(
+    story, ann, bob, seconds, line, target, topics
+):
+    story.topic("a", (0,))
+    bob("execute PLAN --throttle 1MB", a=[(1,)])
+    story.play(seconds)
+    changes = ann.data(f"{line} --dry-run", a=[target])["wouldChange"]
+    places = [change.removeprefix("clear the throttle of ") for change in changes if "throttle" in change]
+    assert places == ["broker 0", "broker 1", *topics]
+    ann(f"{line} {APPLY}", a=[target])
+    assert story.configs().keys().isdisjoint(place.split()[1] for place in places)
 
 
 def test_the_dry_run_of_a_rollback_lists_no_throttle_that_stays(story, ann, bob):

@@ -1016,6 +1016,14 @@ MOVING = (
         tests=(f"{REPORT_TESTS}::test_the_plan_of_another_machine_keeps_the_rates_of_unrelated_brokers",),
     ),
     GuardBug(
+        name="apply-takes-a-permanent-throttle-for-an-earlier-attempt",
+        file="kcli/reassignments/runs/earlier_attempt.py",
+        old="    moves = _without_permanent_throttles(moves, run)\n",
+        new="",
+        harm="apply and rollback delete the permanent throttle of a partition that is in place",
+        tests=(f"{REPORT_TESTS}::test_a_permanent_throttle_of_a_partition_in_place_outlasts_apply",),
+    ),
+    GuardBug(
         name="an-election-is-advised-beside-a-new-replica",
         file="kcli/reassignments/fencing.py",
         old="if running and running.isdisjoint(move.adding):",
