@@ -271,7 +271,7 @@ CHANGES = [
     Line("manifest undo --yes", f"{ALTER_CONFIGS} Topic:Delete", before=(APPLY,)),
     Line(FILL, WRITE),
     Line("produce users --key u7 --null", WRITE, caveat="other partitions may have the key", sample=UNRESTRICTED),
-    Line("copy accounts --to-topic bystander", f"{READ} {WRITE}"),
+    Line("copy accounts --to-topic bystander", f"{READ} {WRITE} {CONFIGS}"),
     Line("dead-letters replay orders.DLT", f"{READ} {WRITE}"),
     Line("client-metrics --alter --name all --interval 5000", ALTER_CLUSTER_CONFIGS),
     Line("client-metrics --delete --name latency", ALTER_CLUSTER_CONFIGS),
@@ -314,4 +314,6 @@ CHANGES = [
         caveat=r"Cleared the throttles on brokers 0,1,2\.\n",
         before=("reassign execute plan.json --throttle 10MB",),
     ),
+    # If the target's retention is unknown, old records need a confirmation instead.
+    Line("copy accounts --to-topic bystander --yes", f"{READ} {WRITE}"),
 ]
