@@ -22,6 +22,7 @@ HARMLESS = {
     "LeaveGroupRequest.member_id": BOTH_FORMS,
     "ListOffsetsRequest.timeout_ms": "It limits only lookups in tiered storage, and kcli has its own timeout.",
     "OffsetCommitRequestTopic.name": "kcli uses version 10 only if it has the id of each topic.",
+    "OffsetCommitRequestTopic.topic_id": "Before it commits by name, kcli asks the coordinator for the topic's id.",
     "OffsetFetchRequest.require_stable": "Kafka 2.4 cannot wait for pending offsets. Java's consumer drops it, too.",
     "ShareFetchRequest.share_acquire_mode": "Kafka marks it as ignorable: the broker then delivers whole batches.",
     "SyncGroupRequest.protocol_name": ONLY_CHECKED,
