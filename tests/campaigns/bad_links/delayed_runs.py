@@ -29,7 +29,7 @@ LINES = [*lines.VIEWS, Line("perf consume orders --num-records 2", varies=TIMED)
 SAMPLE = "produce (orders --partition|users)|consume accounts --last|topics --describe --unavailable|monitor"
 NO_RESPONSE = re.compile(r"did not answer|checks? of 0 brokers|without a response")
 # Without counts or a sample of the keys, a preview warns of all that a change may do.
-GENERAL_WARNING = re.compile("and delete records without a key|^That affects ")
+GENERAL_WARNING = re.compile("and delete records without a key|^That affects |^Only whole segments are deleted")
 # The cluster's clock and its metadata log advance while a command waits. Tokens and journal ids differ.
 LATER = re.compile(rf"{lines.RATES}|epoch|watermark|tokenId|== User:|undo TIME")
 
