@@ -145,7 +145,8 @@ class Judge:
         seen_before, seen_after = self._visibility(case, observed)
         if seen_before and not seen_after:
             return  # Kafka has no compare-and-set
-        if seen_before and ours & theirs and REPORTED not in observed.result.output:
+        is_reported = REPORTED in observed.result.output or self._has_started_over(observed, first)
+        if seen_before and ours & theirs and not is_reported:
             yield f"overwritten in silence: {_differences(observed.after, observed.facts, theirs)}"
         states = (observed.before, observed.facts)
         has_result = all(any(facts.get(key) == self._clean.facts.get(key) for facts in states) for key in self._planned)
@@ -158,6 +159,14 @@ class Judge:
         is_left_alone = observed.undone and case.interference == REPLACED_TOPIC and not ours & theirs
         if is_left_alone and (touched := changed_keys(observed.facts, observed.undone[1]) & theirs):
             yield f"undo has changed the colleague's topic: {sorted(touched, key=str)}"
+
+    def _has_started_over(self, observed, colleague_first):
+        """Return whether a reassignment has shown the colleague's replicas, as if they had been there at its start.
+
+        It reads again if another broker knows newer replicas, and cannot tell such a change from lagging metadata.
+        """
+        is_shown = observed.result.output == colleague_first.result.output != self._clean.result.output
+        return is_shown and observed.facts == colleague_first.facts and "reassign" in self._stage.scenario.line
 
     def _visibility(self, case, observed):
         """Return whether the command had read the resource before the change, and could see the change in time.
