@@ -113,7 +113,8 @@ def campaign(directory: Path, seed: int, seconds: float) -> int:
 
 
 def _run_once(directory: Path, seed: int, seconds: float) -> Report:
-    plan = Plan(seconds, BROKERS, kinds=("kill",), partitions=PARTITIONS)
+    # With more requests in flight, a change of leaders can make librdkafka raise its epoch and duplicate records.
+    plan = Plan(seconds, BROKERS, kinds=("kill",), partitions=PARTITIONS, max_in_flight=1)
     moving = Moving(plan, directory, seed, say)
     report = moving.run()
     say(f"{len(report.faults)} faults, {report.acknowledged} acknowledged, {moving.moves} moves, "
