@@ -64,7 +64,6 @@ class Plan:
     pace: float = 1.0  # scales the nodes' downtime and the time between faults
     rate: int = RATE  # records per second of each producer
     compacted: bool = False  # every record has a unique key, so compaction may remove none
-    max_in_flight: int = 5  # requests of each producer to a broker
 
     @property
     def floors(self) -> tuple[int, int]:
@@ -118,7 +117,7 @@ class Campaign:
             load = Workload(
                 self.cluster.bootstrap, TOPIC, self.plan.partitions, PRODUCERS, VALUE_BYTES,
                 rate=self.plan.rate, max_unacknowledged=MAX_UNACKNOWLEDGED,
-                configs={"max.in.flight": self.plan.max_in_flight},
+                configs={},  # librdkafka's own pauses between connections
             )  # fmt: skip
             admin = Administrator(self.cluster.bootstrap, Random(self.rng.random()))
             load.start()

@@ -26,6 +26,7 @@ from kcli.client.admin.kafka_admin import KafkaAdmin
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
+from kcli_protocol.records import batch
 from tests.campaigns.chaos.campaign import TOPIC, Campaign, Plan, Report
 from tests.campaigns.chaos.faults import Fault
 from tests.support.servers.broker import kcli
@@ -101,20 +102,37 @@ def admin_of(cluster: Cluster) -> KafkaAdmin:
 
 
 def campaign(directory: Path, seed: int, seconds: float) -> int:
-    """Run the campaign. A run without anomalies is repeated if its reader hangs."""
+    """Run the campaign. A run that shows only faults of librdkafka is repeated."""
     for attempt in range(1, ATTEMPTS + 1):
-        report = _run_once(directory / f"attempt-{attempt}", seed, seconds)
-        if report.anomalies:
+        attempt_directory = directory / f"attempt-{attempt}"
+        report = _run_once(attempt_directory, seed, seconds)
+        if not all(is_resent_with_new_epoch(anomaly, attempt_directory) for anomaly in report.anomalies):
             return 1
-        if not report.reader_hangs:
+        if not (report.anomalies or report.reader_hangs):
             return 0
-        say(f"Attempt {attempt} of {ATTEMPTS} is inconclusive: librdkafka's consumer hangs.")
+        cause = "producer has sent records again with a new epoch" if report.anomalies else "consumer hangs"
+        say(f"Attempt {attempt} of {ATTEMPTS} is inconclusive: librdkafka's {cause}.")
     return 2
 
 
+def is_resent_with_new_epoch(anomaly: Anomaly, directory: Path) -> bool:
+    """Return whether each copy of a duplicate has another producer epoch, so that no broker could recognize it."""
+    if anomaly.name != "duplicate":
+        return False
+    offsets = json.loads(anomaly.what.rpartition(" at offsets ")[2])
+    replica = next(directory.glob(f"node-*/data/{anomaly.partition}"))
+    headers = [header for segment in replica.glob("*.log") for _, header in batch.headers(segment.read_bytes())]
+    epochs = {
+        header.producer_epoch
+        for header in headers
+        for offset in offsets
+        if header.base_offset <= offset < header.next_offset
+    }
+    return len(epochs) == len(offsets)
+
+
 def _run_once(directory: Path, seed: int, seconds: float) -> Report:
-    # With more requests in flight, a change of leaders can make librdkafka raise its epoch and duplicate records.
-    plan = Plan(seconds, BROKERS, kinds=("kill",), partitions=PARTITIONS, max_in_flight=1)
+    plan = Plan(seconds, BROKERS, kinds=("kill",), partitions=PARTITIONS)
     moving = Moving(plan, directory, seed, say)
     report = moving.run()
     say(f"{len(report.faults)} faults, {report.acknowledged} acknowledged, {moving.moves} moves, "
