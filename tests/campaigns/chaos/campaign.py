@@ -7,6 +7,7 @@ then read from start to end, checked (tests/support/workloads/history.py) and st
 are compared.
 """
 
+import json
 import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -82,12 +83,12 @@ class Report:
     anomalies: list[Anomaly] = field(default_factory=list)
     gaps: dict[str, list[float]] = field(default_factory=dict)
     slowest_admin_s: float = 0.0
-    reader_hangs: bool = False
+    client_fault: str = ""  # a known fault of librdkafka that has spoiled the run
 
     def void(self, plan: Plan) -> str:
         """Return why the run is inconclusive, or "" if it is conclusive."""
-        if self.reader_hangs:
-            return "librdkafka's consumer hangs"
+        if self.client_fault:
+            return self.client_fault
         count, records = plan.floors
         if len(self.faults) < count or self.acknowledged < records:
             return f"{len(self.faults)} faults of {count}, {self.acknowledged} acknowledged records of {records}"
@@ -132,7 +133,7 @@ class Campaign:
                 try:
                     load.stop()
                 except ReaderHangs:
-                    self.report.reader_hangs = True
+                    self.report.client_fault = "librdkafka's consumer hangs"
                 self._judge(load, admin, before)
             except BaseException:
                 admin.abandon()
@@ -141,6 +142,7 @@ class Campaign:
             finally:
                 self._save(load, admin)
         self._compare()
+        self._attribute_duplicates()
         return self.report
 
     # -- fault injection
@@ -259,6 +261,15 @@ class Campaign:
 
     def _health(self) -> dict[int, Health]:
         return {node.node_id: Health.of(node.pid) for node in self.cluster.nodes}
+
+    def _attribute_duplicates(self) -> None:
+        """Blame the producer for the records that it has sent again with a new epoch: no broker can recognize them."""
+        for duplicate in [anomaly for anomaly in self.report.anomalies if anomaly.name == "duplicate"]:
+            offsets = json.loads(duplicate.what.rpartition(" at offsets ")[2])
+            directories = [node.data / duplicate.partition for node in self.cluster.nodes]
+            if any(len(replicas.producer_epochs(directory, offsets)) == len(offsets) for directory in directories):
+                self.report.anomalies.remove(duplicate)
+                self.report.client_fault = "librdkafka's producer has sent records again with a new epoch"
 
     def _compare(self) -> None:
         """Compare the files of the stopped nodes, and search their logs for errors."""

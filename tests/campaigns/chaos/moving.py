@@ -26,7 +26,6 @@ from kcli.client.admin.kafka_admin import KafkaAdmin
 from kcli.client.connection import Connection
 from kcli.client.model import TopicPartition
 from kcli.errors import Failure
-from kcli_protocol.records import batch
 from tests.campaigns.chaos.campaign import TOPIC, Campaign, Plan, Report
 from tests.campaigns.chaos.faults import Fault
 from tests.support.servers.broker import kcli
@@ -102,33 +101,15 @@ def admin_of(cluster: Cluster) -> KafkaAdmin:
 
 
 def campaign(directory: Path, seed: int, seconds: float) -> int:
-    """Run the campaign. A run that shows only faults of librdkafka is repeated."""
+    """Run the campaign. A run without anomalies is repeated if librdkafka has failed in it."""
     for attempt in range(1, ATTEMPTS + 1):
-        attempt_directory = directory / f"attempt-{attempt}"
-        report = _run_once(attempt_directory, seed, seconds)
-        if not all(is_resent_with_new_epoch(anomaly, attempt_directory) for anomaly in report.anomalies):
+        report = _run_once(directory / f"attempt-{attempt}", seed, seconds)
+        if report.anomalies:
             return 1
-        if not (report.anomalies or report.reader_hangs):
+        if not report.client_fault:
             return 0
-        cause = "producer has sent records again with a new epoch" if report.anomalies else "consumer hangs"
-        say(f"Attempt {attempt} of {ATTEMPTS} is inconclusive: librdkafka's {cause}.")
+        say(f"Attempt {attempt} of {ATTEMPTS} is inconclusive: {report.client_fault}.")
     return 2
-
-
-def is_resent_with_new_epoch(anomaly: Anomaly, directory: Path) -> bool:
-    """Return whether each copy of a duplicate has another producer epoch, so that no broker could recognize it."""
-    if anomaly.name != "duplicate":
-        return False
-    offsets = json.loads(anomaly.what.rpartition(" at offsets ")[2])
-    replica = next(directory.glob(f"node-*/data/{anomaly.partition}"))
-    headers = [header for segment in replica.glob("*.log") for _, header in batch.headers(segment.read_bytes())]
-    epochs = {
-        header.producer_epoch
-        for header in headers
-        for offset in offsets
-        if header.base_offset <= offset < header.next_offset
-    }
-    return len(epochs) == len(offsets)
 
 
 def _run_once(directory: Path, seed: int, seconds: float) -> Report:

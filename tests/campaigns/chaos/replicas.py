@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from kcli_protocol.records.batch import headers
 from kcli_server.log.checkpoint_formats import parse_epochs
 from kcli_server.log.file_names import EPOCHS
 
@@ -76,3 +77,13 @@ def forks(directories: Sequence[Path]) -> list[str]:
         if len(set(copies)) > 1:
             return [f"{directories[0].name}: the batches at offset {base} differ"]
     return []
+
+
+def producer_epochs(directory: Path, offsets: Sequence[int]) -> set[int]:
+    """Return the producer epochs of the batches that have these offsets."""
+    stored = [header for segment in directory.glob("*.log") for _, header in headers(segment.read_bytes())]
+    return {
+        header.producer_epoch
+        for header in stored
+        if any(header.base_offset <= offset < header.next_offset for offset in offsets)
+    }

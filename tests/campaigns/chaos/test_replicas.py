@@ -2,8 +2,10 @@
 
 from pathlib import Path
 
+from kcli_protocol.records.batch import stamp
 from kcli_server.log.checkpoint_formats import format_epochs
 from tests.campaigns.chaos import replicas
+from tests.support.server_parts.logs import idempotent
 
 
 def batch(base: int, count: int, epoch: int = 0, body: bytes = b"") -> bytes:
@@ -55,3 +57,11 @@ def test_quorum_logs_may_differ_in_length_but_must_not_diverge(tmp_path: Path) -
     second, third = directory(tmp_path / "b", batch(0, 10)), directory(tmp_path / "c", batch(0, 10) + batch(10, 5, 2))
     assert replicas.forks([first, second]) == []
     assert replicas.forks([first, second, third]) == ["a: the batches at offset 10 differ"]
+
+
+def test_the_producer_epochs_are_those_of_the_batches_with_the_offsets(tmp_path: Path) -> None:
+    first, resent = idempotent(7, 0, count=2), idempotent(7, 0, epoch=1)
+    stamp(resent, 0, base_offset=2, leader_epoch=0)
+    replica = directory(tmp_path / "a", bytes(first + resent))
+    assert replicas.producer_epochs(replica, [0, 1]) == {0}
+    assert replicas.producer_epochs(replica, [1, 2]) == {0, 1}
