@@ -35,6 +35,7 @@ def dripping(beginning: bytes) -> Iterator[int]:
         thread.start()
         yield listener.getsockname()[1]
         ended.set()
+        socket.create_connection(listener.getsockname()).close()  # the deadline may have come before any connection
         thread.join()
 
 
