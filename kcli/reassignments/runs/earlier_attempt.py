@@ -50,18 +50,20 @@ def _without_permanent_throttles(moves: Iterable[Reassignment], run: PreparedRun
     """Drop the finished moves that may never have happened.
 
     One that only added replicas leaves the same lists as a permanent throttle of a partition's leader and followers.
-    So it counts only if the run raises the replication factor in that topic.
+    So it counts only if the run makes the same change to a replication factor in that topic, such as from 2 to 3.
     """
     is_repeated = run.earlier is not None and run.earlier.outcome == "done"
-    growing_topics = {
-        target.topic
+    factor_changes = {
+        (target.topic, len(run.goal.former.get(target.topic_partition, ())), len(target.replicas))
         for target in run.plan.targets
-        if not is_repeated and len(target.replicas) > len(run.goal.former.get(target.topic_partition, target.replicas))
+        if not is_repeated
     }
     return [
         move
         for move in moves
-        if move.removing or move.topic_partition in run.first.moves or move.topic in growing_topics
+        if move.removing
+        or move.topic_partition in run.first.moves
+        or (move.topic, len(move.replicas) - len(move.adding), len(move.replicas)) in factor_changes
     ]
 
 

@@ -687,12 +687,32 @@ def test_a_plan_without_a_throttle_keeps_permanent_rates_on_any_machine(story, a
 
 
 @pytest.mark.parametrize("option", ["", "--throttle 9MB"])
-@pytest.mark.parametrize("second_target", [(0, 1), (0, 2)], ids=["nothing moves", "another partition moves"])
+@pytest.mark.parametrize("second_target", [(0, 1), (0, 2), (0, 1, 2)], ids=["in place", "moves", "grows"])
 def test_a_permanent_throttle_of_a_partition_in_place_outlasts_apply(story, ann, permanent, second_target, option):
     story.topic("b", (0, 1), (0, 1))
     story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
     before = story.configs()
     ann(f"apply PLAN {APPLY} {option}", b=[(0, 1), second_target])
+    assert story.configs() == before
+
+
+@pytest.mark.parametrize(
+    ("replicas", "target"), [((0, 1), (0, 1, 2)), ((0,), (0, 1))], ids=["from 2 to 3", "from 1 to 2"]
+)
+def test_a_permanent_throttle_outlasts_a_growth_that_its_lists_do_not_describe(story, ann, permanent, replicas, target):
+    story.topic("b", (0, 1, 2), replicas)
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1,0:2"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY}", b=[(0, 1, 2), target])
+    assert story.configs() == before
+
+
+def test_a_permanent_throttle_outlasts_the_growth_of_another_topic(story, ann, permanent):
+    story.topic("b", (0, 1))
+    story.topic("c", (0,))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY}", b=[(0, 1)], c=[(0, 1)])
     assert story.configs() == before
 
 
