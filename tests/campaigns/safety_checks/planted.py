@@ -745,6 +745,7 @@ THROTTLE_TESTS = "tests/campaigns/reassignments/test_throttles.py"
 RUN_TESTS = "tests/campaigns/reassignments/test_runs.py"
 FENCING_TESTS = "tests/campaigns/reassignments/test_fencing.py"
 REPORT_TESTS = "tests/campaigns/reassignments/test_reports.py"
+PERMANENT_TESTS = "tests/campaigns/reassignments/test_permanent_throttles.py"
 MOVING = (
     GuardBug(
         name="an-unsafe-plan-is-started",
@@ -997,7 +998,7 @@ MOVING = (
         old="if keeps_used and (entries := ",
         new="if False and (entries := ",
         harm="verify and cancel delete permanent rates",
-        tests=(f"{REPORT_TESTS}::test_verify_and_cancel_restore_only_what_the_plan_has_changed",),
+        tests=(f"{PERMANENT_TESTS}::test_verify_and_cancel_restore_only_what_the_plan_has_changed",),
     ),
     GuardBug(
         name="verify-clears-the-rates-for-an-unthrottled-plan",
@@ -1005,7 +1006,7 @@ MOVING = (
         old="if keeps_used and is_known and not (",
         new="if False and not (",
         harm="verify and cancel delete permanent rates for a plan that was never started",
-        tests=(f"{REPORT_TESTS}::test_a_plan_without_a_throttle_keeps_permanent_rates_on_any_machine",),
+        tests=(f"{PERMANENT_TESTS}::test_a_plan_without_a_throttle_keeps_permanent_rates_on_any_machine",),
     ),
     GuardBug(
         name="verify-clears-the-rates-of-unrelated-brokers",
@@ -1013,7 +1014,7 @@ MOVING = (
         old=" if values.isdisjoint(of_plan)}",
         new=" if False}",
         harm="verify and cancel delete the permanent rates of brokers that another machine's plan has not used",
-        tests=(f"{REPORT_TESTS}::test_the_plan_of_another_machine_keeps_the_rates_of_unrelated_brokers",),
+        tests=(f"{PERMANENT_TESTS}::test_the_plan_of_another_machine_keeps_the_rates_of_unrelated_brokers",),
     ),
     GuardBug(
         name="apply-takes-a-permanent-throttle-for-an-earlier-attempt",
@@ -1021,7 +1022,7 @@ MOVING = (
         old="    moves = _without_permanent_throttles(moves, run)\n",
         new="",
         harm="apply and rollback delete the permanent throttle of a partition that is in place",
-        tests=(f"{REPORT_TESTS}::test_a_permanent_throttle_of_a_partition_in_place_outlasts_apply",),
+        tests=(f"{PERMANENT_TESTS}::test_a_permanent_throttle_of_a_partition_in_place_outlasts_apply",),
     ),
     GuardBug(
         name="an-election-is-advised-beside-a-new-replica",

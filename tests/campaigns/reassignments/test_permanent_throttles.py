@@ -1,0 +1,186 @@
+"""Throttles that were set before a reassignment outlast it."""
+
+import re
+
+import pytest
+
+from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADERS
+from tests.campaigns.reassignments.shell import APPLY
+from tests.campaigns.reassignments.stories import MB
+from tests.support.fake_admin.world import run
+
+
+@pytest.mark.parametrize("line", ["verify PLAN --wait", "cancel PLAN", "cancel PLAN --bootstrap-controller c:9093"])
+def test_verify_and_cancel_restore_only_what_the_plan_has_changed(story, ann, permanent, line):
+    ann("execute PLAN --throttle 5MB", a=[(1,)])
+    output, errors = ann(line, a=[(1,)])
+    assert "Clearing broker-level throttles on brokers 0,1\n" in output
+    assert f"  {FOLLOWER_RATE}=77777777 on broker 1" in errors.splitlines()
+    assert story.configs() == permanent
+    assert "Would clear" not in "".join(ann(f"{line} --dry-run", a=[(1,)]))
+    output, _ = ann(line, a=[(1,)])
+    assert ("Clearing" in output, output[-1], story.configs()) == (False, "\n", permanent)
+
+
+def test_a_plan_that_is_cancelled_in_parts_keeps_permanent_rates(story, ann, permanent):
+    ann("execute PLAN --throttle 5MB", a=[(1,), (2,)])
+    ann("cancel PLAN", a=[(1,)])
+    assert story.configs()["2"][FOLLOWER_RATE] == str(5 * MB)
+    ann("cancel PLAN", a=[None, (2,)])
+    assert story.configs() == permanent
+
+
+@pytest.mark.parametrize("line", ["verify PLAN", "cancel PLAN"])
+def test_the_last_plan_that_uses_the_rate_of_an_earlier_one_restores_it(story, ann, permanent, line):
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    ann("execute PLAN --throttle 5MB --additional", b=[(1,)])
+    ann("cancel PLAN", a=[(1,)])
+    assert story.configs()["1"][FOLLOWER_RATE] == str(MB)
+    story.play(200 if line == "verify PLAN" else 0)
+    assert "broker" in "".join(ann(f"{line} --dry-run", b=[(1,)]))
+    ann(line, b=[(1,)])
+    assert story.configs() == permanent
+
+
+@pytest.mark.parametrize("is_shared", [False, True])
+def test_a_terminal_says_that_the_throttles_are_cleared_only_if_none_remains(story, ann, bob, is_shared):
+    story.topic("a", (0,))
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    if is_shared:
+        bob("execute PLAN --throttle 1MB --additional", b=[(2,)])
+    output, _, code = run(["reassign", "cancel", "PLAN"], story.ann.admin, story.ann.home, columns=80)
+    assert (code, "The throttles have been cleared." in output) == (0, not is_shared)
+
+
+def test_cancel_keeps_permanent_rates_while_a_colleague_moves_another_partition(story, ann, bob, permanent):
+    story.topic("b", (0,), (2,))
+    bob("execute PLAN --throttle 1MB", b=[None, (0,)])
+    ann("execute PLAN --additional", b=[(1,)])
+    throttled = story.configs()
+    ann("cancel PLAN", b=[(1,)])
+    assert story.configs() == throttled
+
+
+def test_cancel_keeps_the_throttle_of_another_plan_of_this_machine(story, ann):
+    story.topic("a", (0,))
+    story.topic("b", (2,))
+    ann("execute PLAN --throttle 1MB", a=[(1,)])
+    throttled = story.configs()
+    ann("execute PLAN --additional", b=[(3,)])
+    ann("cancel PLAN", b=[(3,)])
+    assert story.configs() == throttled
+
+
+def test_cancel_leaves_the_permanent_rate_of_a_dead_broker_to_the_command_that_it_suggests(story, ann, permanent):
+    ann("execute PLAN --throttle 5MB", a=[(1,)])
+    story.cluster.kill_broker(1)
+    assert "kcli reassign unthrottle --leftovers" in ann("cancel PLAN", a=[(1,)])[1]
+    story.cluster.start_broker(1)
+    ann("unthrottle --leftovers")
+    assert story.configs() == permanent
+
+
+@pytest.mark.parametrize("option", ["", "--throttle 1MB"])
+def test_verify_clears_a_rate_that_a_colleague_has_set_for_the_plan(story, ann, bob, option):
+    story.topic("a", (0,))
+    ann(f"execute PLAN {option}", a=[(1,)])
+    bob("throttle 50MB")
+    ann("verify PLAN --wait", a=[(1,)])
+    assert story.configs() == {}
+
+
+def test_verify_clears_the_throttle_that_an_additional_plan_has_set_for_other_moves(story, ann, bob):
+    story.topic("a", (0,))
+    story.topic("b", (2,))
+    bob("execute PLAN", b=[(3,)])
+    ann("execute PLAN --throttle 50MB --additional", a=[(1,)])
+    story.play(10)
+    ann("verify PLAN", a=[(1,)])
+    assert story.configs() == {}
+
+
+def test_verify_clears_the_rates_of_a_user_who_may_not_read_them(story, ann):
+    story.topic("a", (0,))
+    story.ann.admin.denies_broker_configs = True
+    ann("--execute --reassignment-json-file PLAN --throttle 50MB", a=[(1,)])
+    ann("verify PLAN --wait", a=[(1,)])
+    assert story.configs() == {}
+
+
+def test_kafkas_form_clears_all_rates(story, ann, permanent):
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(10)
+    ann("--verify --reassignment-json-file PLAN", a=[(1,)])
+    assert story.configs() == {}
+
+
+@pytest.mark.parametrize(("line", "seconds"), [("verify PLAN", 10), ("cancel PLAN", 0)])
+def test_the_plan_of_another_machine_keeps_the_rates_of_unrelated_brokers(story, ann, bob, permanent, line, seconds):
+    bob("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(seconds)
+    assert not re.search(r"Would clear.* brokers? [\d,]*3", ann(f"{line} --dry-run", a=[(1,)])[1])
+    ann(line, a=[(1,)])
+    assert story.configs() == {"3": permanent["3"]}
+
+
+@pytest.mark.parametrize("line", ["verify PLAN", "cancel PLAN"])
+@pytest.mark.parametrize("is_started", [False, True])
+def test_a_plan_without_a_throttle_keeps_permanent_rates_on_any_machine(story, ann, bob, permanent, line, is_started):
+    story.topic("b", (0,))
+    if is_started:
+        bob("execute PLAN --throttle 50MB", b=[(1,)])
+        bob("verify PLAN --wait", b=[(1,)])
+    assert "Would clear" not in "".join(ann(f"{line} --dry-run", b=[(1,)]))
+    ann(line, b=[(1,)])
+    assert story.configs() == permanent
+
+
+@pytest.mark.parametrize("option", ["", "--throttle 9MB"])
+@pytest.mark.parametrize("second_target", [(0, 1), (0, 2), (0, 1, 2)], ids=["in place", "moves", "grows"])
+def test_a_permanent_throttle_of_a_partition_in_place_outlasts_apply(story, ann, permanent, second_target, option):
+    story.topic("b", (0, 1), (0, 1))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY} {option}", b=[(0, 1), second_target])
+    assert story.configs() == before
+
+
+@pytest.mark.parametrize(
+    ("replicas", "target"), [((0, 1), (0, 1, 2)), ((0,), (0, 1))], ids=["from 2 to 3", "from 1 to 2"]
+)
+def test_a_permanent_throttle_outlasts_a_growth_that_its_lists_do_not_describe(story, ann, permanent, replicas, target):
+    story.topic("b", (0, 1, 2), replicas)
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1,0:2"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY}", b=[(0, 1, 2), target])
+    assert story.configs() == before
+
+
+def test_a_permanent_throttle_outlasts_the_growth_of_another_topic(story, ann, permanent):
+    story.topic("b", (0, 1))
+    story.topic("c", (0,))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY}", b=[(0, 1)], c=[(0, 1)])
+    assert story.configs() == before
+
+
+@pytest.mark.parametrize("target", [(2, 1), (0,)])
+def test_a_permanent_throttle_outlasts_a_repeated_rollback(story, ann, permanent, target):
+    story.topic("b", (0, 1))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0", FOLLOWERS: "0:1"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY} --throttle 9MB", b=[target])
+    ann(f"rollback {APPLY}")
+    ann(f"rollback {APPLY}")
+    assert story.configs() == before
+
+
+def test_apply_clears_the_throttle_of_a_colleagues_finished_part_of_a_higher_replication_factor(story, ann, bob):
+    story.topic("a", (0,), (0,))
+    bob("execute PLAN --throttle 50MB", a=[(0, 1)])
+    story.play(10)
+    ann(f"apply PLAN {APPLY}", a=[(0, 1), (0, 1)])
+    assert story.configs() == {}
