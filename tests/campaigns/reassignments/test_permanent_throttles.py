@@ -184,3 +184,34 @@ def test_apply_clears_the_throttle_of_a_colleagues_finished_part_of_a_higher_rep
     story.play(10)
     ann(f"apply PLAN {APPLY}", a=[(0, 1), (0, 1)])
     assert story.configs() == {}
+
+
+def test_apply_clears_the_throttle_that_a_colleague_has_given_its_earlier_attempt(story, ann, bob):
+    story.topic("a", (0,), (0,))
+    ann("execute PLAN", a=[(0, 1), (0, 1)])
+    bob("throttle 50MB")
+    story.cluster.finish_copy(story.cluster.partition(("a", 0)), 1)
+    ann("cancel PLAN --preserve-throttles", a=[None, (0, 1)])
+    ann(f"apply PLAN {APPLY}", a=[(0, 1), (0, 1)])
+    assert story.configs() == {}
+
+
+def test_a_resumed_plan_clears_the_throttle_of_a_colleagues_move_to_its_replicas(story, ann, bob):
+    story.topic("a", (0,))
+    ann("execute PLAN", a=[(0, 1, 2)])
+    bob("cancel PLAN", a=[(0, 1, 2)])
+    bob("execute PLAN", a=[(0, 1)])
+    story.play(10)
+    bob("execute PLAN --throttle 5MB", a=[(0, 1, 2)])
+    ann(f"apply PLAN {APPLY}", a=[(0, 1, 2)])
+    assert story.configs() == {}
+
+
+def test_apply_restores_the_rates_that_another_plan_of_this_machine_has_replaced(story, ann, permanent):
+    story.topic("b", (0,))
+    story.topic("c", (2,))
+    before = story.configs()
+    ann("execute PLAN --throttle 50MB", b=[(1,)])
+    story.play(10)
+    ann(f"apply PLAN {APPLY}", b=[(1,)], c=[(0,)])
+    assert story.configs() == before
