@@ -284,6 +284,8 @@ class Player:
         return f"{_describe(result, 'low_watermark')}\n{(yield from self.files())}"
 
     def compact(self) -> WaitingStep:
+        if self._list_offset(EARLIEST).offset > 0:
+            yield SETTLE  # or the cleaner would race with the deletion of a segment below the log start offset
         stable_offset = self._list_offset(LATEST, isolation=1).offset
         base_offsets = [int(path.stem) for path in self._directory.glob("*.log")]
         end = max((offset for offset in base_offsets if offset <= stable_offset), default=0)
