@@ -54,7 +54,7 @@ def add(
             sessions.lock_cluster()
         changes = apply_changes.plan_changes(sessions, joining=names)
         if dry_run:
-            return Report(changes.text, changes.data)
+            return apply_changes.dry_run_report(sessions.cluster, changes)
         apply_changes.check_ports(sessions.cluster, changes)
         if changes:
             confirm(changes.text, yes=yes)

@@ -34,7 +34,7 @@ def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: "I
             sessions.lock_cluster()
         changes = apply_changes.plan_changes(sessions)
         if dry_run:
-            return Report(changes.text, changes.data)
+            return apply_changes.dry_run_report(sessions.cluster, changes)
         apply_changes.check_ports(sessions.cluster, changes)
         if changes:
             confirm(changes.text, yes=yes)

@@ -63,7 +63,7 @@ def upgrade(
             sessions.lock_cluster()
         changes = apply_changes.plan_changes(sessions, allow_downgrade=True)
         if dry_run:
-            return Report(changes.text, changes.data)
+            return apply_changes.dry_run_report(sessions.cluster, changes)
         apply_changes.check_ports(sessions.cluster, changes)
         old_version = _old_version(sessions.cluster, changes, old_document.get("program"))
         if changes:

@@ -120,12 +120,15 @@ def test_up_finishes_and_then_fails_if_the_dynamic_default_cannot_be_changed(hos
 def test_a_new_port_of_running_brokers_is_refused_but_can_be_previewed(hosts, line):
     files = dict(hosts.hosts["host1"].files)
     hosts.edit("\nport: 9092", "\nport: 9192")
-    assert "!" not in hosts(f"{line} --dry-run")
-    assert hosts(f"{line} --yes") == (
+    refusal = (
         "! Broker 1 is running, and a rolling restart cannot change its port to 9192.\n"
         "! Restore the old port, or repeat the command after: kcli hosts stop\n"
         "exit 1"
     )
+    preview = hosts(f"{line} --dry-run")
+    assert "restart node" in preview
+    assert preview.endswith(refusal.replace("hosts stop", "hosts stop --dry-run"))
+    assert hosts(f"{line} --yes") == refusal
     assert hosts.hosts["host1"].files == files
 
 
