@@ -47,24 +47,29 @@ def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
 
 
 def _without_permanent_throttles(moves: Iterable[Reassignment], run: PreparedRun) -> list[Reassignment]:
-    """Drop the finished moves that may never have happened.
+    """Drop the finished moves whose lists may be permanent.
 
-    One that only added replicas leaves the same lists as a permanent throttle of a partition's leader and followers.
-    So it counts only if the run makes the same change to a replication factor in that topic, such as from 2 to 3.
+    A move that this machine has completed without claims had no throttle. One that only added replicas leaves the same
+    lists as a permanent throttle of a partition's leader and followers. So it counts only if the run makes the same
+    change to a replication factor in that topic, such as from 2 to 3.
     """
-    is_repeated = run.earlier is not None and run.earlier.outcome == "done"
+    last_own_targets = {
+        TopicPartition(topic, index): {*replicas}
+        for entry in reversed(run.history)
+        if entry.outcome == "done"
+        for topic, index, replicas in {target[:3] for target in entry.plan} - {target[:3] for target in entry.former}
+    }
     factor_changes = {
         (target.topic, len(run.goal.former.get(target.topic_partition, ())), len(target.replicas))
         for target in run.plan.targets
-        if not is_repeated
     }
-    return [
-        move
-        for move in moves
-        if move.removing
-        or move.topic_partition in run.first.moves
-        or (move.topic, len(move.replicas) - len(move.adding), len(move.replicas)) in factor_changes
-    ]
+
+    def has_happened_elsewhere(move: Reassignment) -> bool:
+        factor_change = move.topic, len(move.replicas) - len(move.adding), len(move.replicas)
+        is_own = last_own_targets.get(move.topic_partition) == {*move.target}
+        return not is_own and (bool(move.removing) or factor_change in factor_changes)
+
+    return [move for move in moves if move.topic_partition in run.first.moves or has_happened_elsewhere(move)]
 
 
 def release_throttles(admin: Admin, attempt: EarlierAttempt) -> ClearedThrottles:

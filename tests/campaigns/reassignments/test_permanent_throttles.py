@@ -167,6 +167,26 @@ def test_a_permanent_throttle_outlasts_the_growth_of_another_topic(story, ann, p
     assert story.configs() == before
 
 
+@pytest.mark.parametrize("line", ["apply PLAN", "apply PLAN --throttle 9MB", "set-rf b 2"])
+def test_a_permanent_throttle_that_names_a_removed_replica_outlasts_a_repeated_job(story, ann, permanent, line):
+    story.topic("b", (0, 1, 2))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0,0:1", FOLLOWERS: "0:2"}
+    before = story.configs()
+    ann(f"apply PLAN {APPLY}", b=[(0, 2)])
+    ann(f"{line} {APPLY}", b=[(0, 2)])
+    assert story.configs() == before
+
+
+def test_apply_clears_the_throttle_of_a_colleagues_move_that_follows_its_own(story, ann, bob):
+    story.topic("a", (0,))
+    ann(f"apply PLAN {APPLY}", a=[(2,)])
+    ann(f"apply PLAN {APPLY}", a=[(1,)])
+    bob("execute PLAN --throttle 50MB", a=[(2,)])
+    story.play(10)
+    ann(f"apply PLAN {APPLY}", a=[(2,)])
+    assert story.configs() == {}
+
+
 @pytest.mark.parametrize("target", [(2, 1), (0,)])
 def test_a_permanent_throttle_outlasts_a_repeated_rollback(story, ann, permanent, target):
     story.topic("b", (0, 1))
