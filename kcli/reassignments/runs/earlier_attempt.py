@@ -1,21 +1,23 @@
 """Clear the throttles of an earlier attempt that was killed, perhaps on another machine.
 
-The lists of throttled replicas still describe its moves, even those that have finished since.
+The lists of throttled replicas still describe its moves, even those that have finished since. Those of a move to other
+replicas stay if the run cancels it: only the machine that has set them can restore the previous ones.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import NO_CLAIMS, Claims
 from kcli.errors import Failure
-from kcli.reassignments import journal
+from kcli.reassignments import journal, render
+from kcli.reassignments.rules.entries import unreleased_claims
 from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs.preparation import PreparedRun
 from kcli.reassignments.throttles import cluster_throttles
 from kcli.reassignments.throttles.cluster_throttles import ClearedThrottles
-from kcli.reassignments.throttles.throttle_claims import claims_of_listed_moves
+from kcli.reassignments.throttles.throttle_claims import claims_of_listed_moves, places
 from kcli.reassignments.throttles.throttle_configs import finished_moves
 
 
@@ -81,3 +83,15 @@ def release_throttles(admin: Admin, attempt: EarlierAttempt) -> ClearedThrottles
         return cluster_throttles.release_entries(admin, journal.recent_entries(admin.cluster_id()))
     except Failure as failure:
         return ClearedThrottles(remaining=(f"The throttle of an earlier attempt may remain: {failure.message}",))
+
+
+def kept_throttles(run: PreparedRun, attempt: EarlierAttempt, cancelled: Set[TopicPartition]) -> ClearedThrottles:
+    """Report the throttled replicas of the cancelled moves that neither the run nor the journal will release."""
+    moves = [move for partition, move in run.first.moves.items() if partition in cancelled]
+    claimed = {*unreleased_claims(run.history), *run.state.throttle.claims, *attempt.claims}
+    listed = claims_of_listed_moves(moves, run.first.configs)
+    kept = {key: claim for key, claim in listed.items() if key.kind == "topic" and key not in claimed}
+    if not kept:
+        return ClearedThrottles()
+    note = render.throttle_of_cancelled_moves(places(kept), cluster_throttles.unthrottle_command())
+    return ClearedThrottles(notes=(note,), claims=kept)

@@ -15,9 +15,10 @@ class Shell:
         self._operator = operator
         operator.home.mkdir()
 
-    def __call__(self, line, *targets, exit_code=0, **topics):
+    def __call__(self, line, *targets, exit_code=0, columns=None, **topics):
         write_plan(self._operator.home / "PLAN", (*targets, *plan(**topics).targets))
-        output, errors, code = run(["reassign", *line.split()], self._operator.admin, self._operator.home)
+        arguments = ["reassign", *line.split()]
+        output, errors, code = run(arguments, self._operator.admin, self._operator.home, columns=columns)
         assert code == exit_code, output + errors
         return output, errors
 

@@ -7,7 +7,6 @@ import pytest
 from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADERS
 from tests.campaigns.reassignments.shell import APPLY
 from tests.campaigns.reassignments.stories import MB
-from tests.support.fake_admin.world import run
 
 
 @pytest.mark.parametrize("line", ["verify PLAN --wait", "cancel PLAN", "cancel PLAN --bootstrap-controller c:9093"])
@@ -50,8 +49,49 @@ def test_a_terminal_says_that_the_throttles_are_cleared_only_if_none_remains(sto
     ann("execute PLAN --throttle 1MB", a=[(1,)])
     if is_shared:
         bob("execute PLAN --throttle 1MB --additional", b=[(2,)])
-    output, _, code = run(["reassign", "cancel", "PLAN"], story.ann.admin, story.ann.home, columns=80)
-    assert (code, "The throttles have been cleared." in output) == (0, not is_shared)
+    output, _ = ann("cancel PLAN", a=[(1,)], columns=80)
+    assert ("The throttles have been cleared." in output) == (not is_shared)
+
+
+@pytest.mark.parametrize("line", ["apply PLAN", "rollback"])
+@pytest.mark.parametrize("option", ["", "--throttle 9MB"])
+@pytest.mark.parametrize("is_owner", [True, False], ids=["verify", "unthrottle"])
+def test_a_forced_run_says_that_the_throttle_of_a_colleagues_move_remains(story, ann, bob, line, option, is_owner):
+    story.topic("a", (0,))
+    ann(f"apply PLAN {APPLY}", a=[(2,)])
+    bob("execute PLAN --throttle 1MB", a=[(1,)])
+    output, errors = ann(f"{line} --force {APPLY} {option}", a=[(3,)], columns=80)
+    assert "The throttles have been cleared." not in output
+    assert "The throttle of the cancelled moves was not cleared on topic a," in errors
+    assert story.configs()["a"] == {LEADERS: "0:2", FOLLOWERS: "0:1"}
+    if is_owner:
+        bob("verify PLAN", a=[(1,)])
+    else:
+        ann("unthrottle --yes")
+    assert story.configs() == {}
+
+
+@pytest.mark.parametrize("case", ["own move", "no throttle", "taken over", "finished part"])
+def test_a_forced_run_that_leaves_no_throttle_says_so(story, ann, bob, case):
+    story.topic("a", (0,), (0,))
+    operator = ann if case == "own move" else bob
+    option = "" if case == "no throttle" else "--throttle 1MB"
+    second_target = (2,) if case in ("taken over", "finished part") else None
+    operator(f"execute PLAN {option}", a=[(1,), second_target])
+    if case == "finished part":
+        story.cluster.finish_copy(story.cluster.partition(("a", 1)), 2)
+    output, errors = ann(f"apply PLAN --force {APPLY} --throttle 9MB", a=[(3,), second_target], columns=80)
+    assert ("The throttles have been cleared." in output, "not cleared" in errors) == (True, False)
+    assert story.configs() == {}
+
+
+def test_a_forced_run_does_not_take_a_colleagues_other_move_for_cancelled(story, ann, bob):
+    story.topic("a", (0,))
+    story.topic("b", (0,))
+    bob("execute PLAN --throttle 1MB", a=[(1,)], b=[(1,)])
+    _, errors = ann(f"apply PLAN --force {APPLY}", a=[(3,)])
+    assert "was not cleared on topic a," in errors
+    assert story.configs()["b"] == {LEADERS: "0:0", FOLLOWERS: "0:1"}
 
 
 def test_cancel_keeps_permanent_rates_while_a_colleague_moves_another_partition(story, ann, bob, permanent):
