@@ -85,6 +85,15 @@ def test_a_forced_run_that_leaves_no_throttle_says_so(story, ann, bob, case):
     assert story.configs() == {}
 
 
+def test_a_forced_run_clears_the_lists_that_it_takes_over_beside_another_plan_of_this_machine(story, ann, bob):
+    story.topic("a", (0,), (0,))
+    story.topic("b", (0,))
+    ann("execute PLAN --throttle 1MB", b=[(2,)])
+    bob("execute PLAN --throttle 1MB --additional", a=[(1,), (2,)])
+    _, errors = ann(f"apply PLAN --force {APPLY} --throttle 9MB", a=[(3,), (2,)])
+    assert ("a" in story.configs(), "not cleared" in errors) == (False, False)
+
+
 def test_a_forced_run_does_not_take_a_colleagues_other_move_for_cancelled(story, ann, bob):
     story.topic("a", (0,))
     story.topic("b", (0,))
@@ -224,6 +233,16 @@ def test_apply_clears_the_throttle_of_a_colleagues_move_that_follows_its_own(sto
     bob("execute PLAN --throttle 50MB", a=[(2,)])
     story.play(10)
     ann(f"apply PLAN {APPLY}", a=[(2,)])
+    assert story.configs() == {}
+
+
+def test_a_resumed_plan_clears_a_colleagues_throttle_of_a_move_back_to_its_earlier_target(story, ann, bob):
+    story.topic("a", (0,))
+    ann(f"apply PLAN {APPLY}", a=[(1,)])
+    bob(f"apply PLAN {APPLY}", a=[(2,)])
+    ann("execute PLAN", a=[(1,)])
+    bob("throttle 5MB")
+    ann(f"apply PLAN {APPLY}", a=[(1,)])
     assert story.configs() == {}
 
 
