@@ -12,7 +12,7 @@ from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import NO_CLAIMS, Claims
 from kcli.errors import Failure
 from kcli.reassignments import journal, render
-from kcli.reassignments.rules.entries import unreleased_claims
+from kcli.reassignments.rules.entries import plan_of, unreleased_claims
 from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs.preparation import PreparedRun
 from kcli.reassignments.throttles import cluster_throttles
@@ -51,27 +51,32 @@ def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
 def _without_permanent_throttles(moves: Iterable[Reassignment], run: PreparedRun) -> list[Reassignment]:
     """Drop the finished moves whose lists may be permanent.
 
-    A move that this machine has completed without claims had no throttle. One that only added replicas leaves the same
-    lists as a permanent throttle of a partition's leader and followers. So it counts only if the run makes the same
-    change to a replication factor in that topic, such as from 2 to 3.
+    Lists belong to no move if this machine has brought the partition to its replicas from others than they name. A move
+    that only added replicas leaves the same lists as a permanent throttle of a partition's leader and followers. So it
+    counts only if the run makes the same change to a replication factor in that topic, such as from 2 to 3.
     """
-    last_own_targets = {
-        TopicPartition(topic, index): {*replicas}
+    last_own_moves = {
+        target.topic_partition: ({*former[target.topic_partition]}, {*target.replicas})
         for entry in reversed(run.history)
-        if entry.outcome == "done"
-        for topic, index, replicas in {target[:3] for target in entry.plan} - {target[:3] for target in entry.former}
+        for former in [plan_of(entry).former]
+        for target in entry.plan
+        if former.get(target.topic_partition, target.replicas) != target.replicas
     }
+    is_repeated = run.earlier is not None and run.earlier.outcome == "done"
     factor_changes = {
         (target.topic, len(run.goal.former.get(target.topic_partition, ())), len(target.replicas))
         for target in run.plan.targets
+        if not is_repeated
     }
 
-    def has_happened_elsewhere(move: Reassignment) -> bool:
-        factor_change = move.topic, len(move.replicas) - len(move.adding), len(move.replicas)
-        is_own = last_own_targets.get(move.topic_partition) == {*move.target}
-        return not is_own and (bool(move.removing) or factor_change in factor_changes)
+    def has_happened(move: Reassignment) -> bool:
+        source = {*move.replicas} - {*move.adding}
+        own_source, own_target = last_own_moves.get(move.topic_partition, (None, None))
+        if own_target == {*move.target} and own_source != source:
+            return False
+        return bool(move.removing) or (move.topic, len(source), len(move.replicas)) in factor_changes
 
-    return [move for move in moves if move.topic_partition in run.first.moves or has_happened_elsewhere(move)]
+    return [move for move in moves if move.topic_partition in run.first.moves or has_happened(move)]
 
 
 def release_throttles(admin: Admin, attempt: EarlierAttempt) -> ClearedThrottles:

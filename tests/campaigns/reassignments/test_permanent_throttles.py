@@ -216,14 +216,25 @@ def test_a_permanent_throttle_outlasts_the_growth_of_another_topic(story, ann, p
     assert story.configs() == before
 
 
+@pytest.mark.parametrize("first", ["execute PLAN", f"apply PLAN {APPLY}"], ids=["execute", "apply"])
 @pytest.mark.parametrize("line", ["apply PLAN", "apply PLAN --throttle 9MB", "set-rf b 2"])
-def test_a_permanent_throttle_that_names_a_removed_replica_outlasts_a_repeated_job(story, ann, permanent, line):
+def test_a_permanent_throttle_that_names_a_removed_replica_outlasts_a_repeated_job(story, ann, permanent, first, line):
     story.topic("b", (0, 1, 2))
     story.cluster.configs["topic", "b"] |= {LEADERS: "0:0,0:1", FOLLOWERS: "0:2"}
     before = story.configs()
-    ann(f"apply PLAN {APPLY}", b=[(0, 2)])
+    ann(first, b=[(0, 2)])
     ann(f"{line} {APPLY}", b=[(0, 2)])
     assert story.configs() == before
+
+
+def test_apply_clears_the_throttle_of_a_colleague_who_has_made_its_move_again(story, ann, bob):
+    story.topic("a", (0, 1))
+    ann(f"apply PLAN {APPLY}", a=[(0, 2)])
+    bob(f"apply PLAN {APPLY}", a=[(0, 1)])
+    bob("execute PLAN --throttle 50MB", a=[(0, 2)])
+    story.play(10)
+    ann(f"apply PLAN {APPLY}", a=[(0, 2)])
+    assert story.configs() == {}
 
 
 def test_apply_clears_the_throttle_of_a_colleagues_move_that_follows_its_own(story, ann, bob):
