@@ -227,9 +227,10 @@ def test_a_permanent_throttle_that_names_a_removed_replica_outlasts_a_repeated_j
     assert story.configs() == before
 
 
-def test_apply_clears_the_throttle_of_a_colleague_who_has_made_its_move_again(story, ann, bob):
-    story.topic("a", (0, 1))
-    ann(f"apply PLAN {APPLY}", a=[(0, 2)])
+@pytest.mark.parametrize("replicas", [(0, 1), (0, 2)], ids=["moved", "in place"])
+def test_apply_clears_the_throttle_of_a_colleague_who_has_made_its_move_again(story, ann, bob, replicas):
+    story.topic("a", replicas, (0,))
+    ann(f"apply PLAN {APPLY}", a=[(0, 2), (1,)])
     bob(f"apply PLAN {APPLY}", a=[(0, 1)])
     bob("execute PLAN --throttle 50MB", a=[(0, 2)])
     story.play(10)
