@@ -173,6 +173,18 @@ def _relocating_partitions(
     }
 
 
+def recorded_moves(entry: RecordedReassignment, topic_ids: Mapping[str, str]) -> list[Reassignment]:
+    """Return the changes of replicas in an entry, except those of topics that have been recreated since."""
+    recorded = plan_of(entry)
+    recreated = {topic for topic, topic_id in recorded.topic_ids.items() if topic_ids.get(topic) != topic_id}
+    return [
+        _as_move(target, previous)
+        for target in entry.plan
+        if (previous := recorded.former.get(target.topic_partition, target.replicas)) != target.replicas
+        and target.topic not in recreated
+    ]
+
+
 def _as_move(target: TargetReplicas, previous: Replicas) -> Reassignment:
     adding = tuple({*target.replicas}.difference(previous))
     removing = tuple({*previous}.difference(target.replicas))

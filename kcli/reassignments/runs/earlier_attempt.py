@@ -12,7 +12,7 @@ from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import NO_CLAIMS, Claims
 from kcli.errors import Failure
 from kcli.reassignments import journal, render
-from kcli.reassignments.rules.entries import plan_of, unreleased_claims
+from kcli.reassignments.rules.entries import Entries, recorded_moves, unreleased_claims
 from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs.preparation import PreparedRun
 from kcli.reassignments.throttles import cluster_throttles
@@ -37,7 +37,8 @@ def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
     partitions = partitions_of(run.observer.surveyed_topics) if run.task.serves_goal else run.first.partitions
     configs, _ = cluster_throttles.read_throttles(admin, run.goal.alive_at_start, {topic for topic, _ in partitions})
     candidates = {**finished_moves(partitions, configs), **run.first.moves}
-    moves = [*filter(run.task.serves_goal or is_planned, candidates.values())]
+    serves_goal = run.task.serves_goal or is_planned
+    moves = [*filter(serves_goal, candidates.values())]
     relocating = {broker for copy in run.preview.moving for broker in copy.relocating}
     listed = claims_of_listed_moves(moves, configs, relocating)
     if any(entry.claims.keys() & listed.keys() for entry in run.history):
@@ -45,7 +46,23 @@ def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
     moves = _without_permanent_throttles(moves, run)
     if claims := claims_of_listed_moves(moves, configs, relocating):
         return EarlierAttempt(frozenset(targets).union(move.topic_partition for move in moves), claims)
-    return EarlierAttempt()
+    # Beside permanent throttled replicas, the lists describe no move, and only the journal knows it. The rate of a dead
+    # broker alone does not count, or it would fail every later run.
+    own_moves = _own_moves(run, [entry for entry in run.history if places(entry.claims).topics])
+    return EarlierAttempt(frozenset(move.topic_partition for move in own_moves.values() if serves_goal(move)))
+
+
+def _own_moves(run: PreparedRun, entries: Entries) -> dict[TopicPartition, Reassignment]:
+    """Return each partition's last move in these entries, if the partition now has its target replicas."""
+    topics = run.observer.surveyed_topics
+    topic_ids = {topic.name: topic.id for topic in topics}
+    last = {move.topic_partition: move for entry in reversed(entries) for move in recorded_moves(entry, topic_ids)}
+    moved_topics = {topic for topic, _ in last}
+    return {
+        partition: last[partition]
+        for partition, state in partitions_of(topic for topic in topics if topic.name in moved_topics).items()
+        if partition in last and {*last[partition].target} == {*state.replicas}
+    }
 
 
 def _without_permanent_throttles(moves: Iterable[Reassignment], run: PreparedRun) -> list[Reassignment]:
@@ -55,13 +72,7 @@ def _without_permanent_throttles(moves: Iterable[Reassignment], run: PreparedRun
     that only added replicas leaves the same lists as a permanent throttle of a partition's leader and followers. So it
     counts only if the run makes the same change to a replication factor in that topic, such as from 2 to 3.
     """
-    last_own_moves = {
-        target.topic_partition: ({*former[target.topic_partition]}, {*target.replicas})
-        for entry in reversed(run.history)
-        for former in [plan_of(entry).former]
-        for target in entry.plan
-        if former.get(target.topic_partition, target.replicas) != target.replicas
-    }
+    own_moves = _own_moves(run, run.history)
     is_repeated = run.earlier is not None and run.earlier.outcome == "done"
     factor_changes = {
         (target.topic, len(run.goal.former.get(target.topic_partition, ())), len(target.replicas))
@@ -70,11 +81,11 @@ def _without_permanent_throttles(moves: Iterable[Reassignment], run: PreparedRun
     }
 
     def has_happened(move: Reassignment) -> bool:
-        source = {*move.replicas} - {*move.adding}
-        own_source, own_target = last_own_moves.get(move.topic_partition, (None, None))
-        if own_target == {*move.target} and own_source != source:
+        own = own_moves.get(move.topic_partition, move)
+        if ({*own.adding}, {*own.removing}) != ({*move.adding}, {*move.removing}):
             return False
-        return bool(move.removing) or (move.topic, len(source), len(move.replicas)) in factor_changes
+        factor_change = move.topic, len(move.replicas) - len(move.adding), len(move.replicas)
+        return bool(move.removing) or factor_change in factor_changes
 
     return [move for move in moves if move.topic_partition in run.first.moves or has_happened(move)]
 

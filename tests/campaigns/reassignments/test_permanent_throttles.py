@@ -6,7 +6,7 @@ import pytest
 
 from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADERS
 from tests.campaigns.reassignments.shell import APPLY
-from tests.campaigns.reassignments.stories import MB
+from tests.campaigns.reassignments.stories import MB, options, plan
 
 
 @pytest.mark.parametrize("line", ["verify PLAN --wait", "cancel PLAN", "cancel PLAN --bootstrap-controller c:9093"])
@@ -236,6 +236,46 @@ def test_apply_clears_the_throttle_of_a_colleague_who_has_made_its_move_again(st
     story.play(10)
     ann(f"apply PLAN {APPLY}", a=[(0, 2)])
     assert story.configs() == {}
+
+
+def test_a_move_of_a_deleted_topic_says_nothing_about_the_throttle_of_its_successor(story, ann, bob):
+    story.topic("a", (0, 3))
+    ann(f"apply PLAN {APPLY}", a=[(0, 2)])
+    story.cluster.delete_topic("a")
+    story.topic("a", (0, 1))
+    bob("execute PLAN --throttle 50MB", a=[(0, 2)])
+    story.play(10)
+    ann(f"apply PLAN {APPLY}", a=[(0, 2)])
+    assert story.configs() == {}
+
+
+@pytest.mark.parametrize("lists", ["*", "0:0"])
+@pytest.mark.parametrize("topic", ["b", "c"], ids=["the same goal", "another goal"])
+def test_a_planner_restores_the_rates_of_a_killed_attempt_whose_moves_have_ended(story, ann, permanent, lists, topic):
+    story.topic("b", (0,))
+    story.topic("c", (0, 1))
+    story.cluster.configs["topic", "b"] |= {LEADERS: lists, FOLLOWERS: lists}
+    before = story.configs()
+    story.ann.apply(plan(b=[(0, 1)]), options(50))
+    story.play(1, story.ann)
+    story.ann.kill()
+    story.play(10)
+    throttled = story.configs()
+    ann(f"set-rf {topic} 2 {APPLY}")
+    assert throttled != before
+    assert story.configs() == (before if topic == "b" else throttled)
+
+
+def test_a_planner_fails_only_once_for_the_throttle_of_a_killed_attempt_on_a_dead_broker(story, ann, permanent):
+    story.topic("b", (3,))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "*", FOLLOWERS: "*"}
+    story.ann.apply(plan(b=[(0, 1)]), options(50))
+    story.play(1, story.ann)
+    story.ann.kill()
+    story.play(10)
+    story.cluster.kill_broker(3)
+    assert "broker 3" in ann(f"set-rf b 2 {APPLY}", exit_code=1)[1]
+    ann(f"set-rf b 2 {APPLY}")
 
 
 def test_apply_clears_the_throttle_of_a_colleagues_move_that_follows_its_own(story, ann, bob):
