@@ -46,9 +46,10 @@ def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
     moves = _without_permanent_throttles(moves, run)
     if claims := claims_of_listed_moves(moves, configs, relocating):
         return EarlierAttempt(frozenset(targets).union(move.topic_partition for move in moves), claims)
-    # Beside permanent throttled replicas, the lists describe no move, and only the journal knows it. The rate of a dead
-    # broker alone does not count, or it would fail every later run.
-    own_moves = _own_moves(run, [entry for entry in run.history if places(entry.claims).topics])
+    # Beside permanent throttled replicas, the lists describe no move, and only the journal knows the last run's. The
+    # rate of a dead broker alone does not count, or it would fail every later run.
+    last_run = [entry for entry in run.history[:1] if entry.action == "apply" and places(entry.claims).topics]
+    own_moves = _own_moves(run, last_run)
     return EarlierAttempt(frozenset(move.topic_partition for move in own_moves.values() if serves_goal(move)))
 
 

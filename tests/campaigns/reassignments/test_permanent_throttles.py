@@ -278,6 +278,25 @@ def test_a_planner_fails_only_once_for_the_throttle_of_a_killed_attempt_on_a_dea
     ann(f"set-rf b 2 {APPLY}")
 
 
+@pytest.mark.parametrize("case", ["execute", "older job"])
+def test_a_planner_keeps_permanent_lists_that_follow_a_throttle_which_a_colleague_has_cleared(story, ann, bob, case):
+    story.topic("b", (0,))
+    story.topic("c", (2,))
+    if case == "execute":
+        ann("execute PLAN --throttle 50MB", b=[(0, 1)])
+    else:
+        story.ann.apply(plan(b=[(0, 1)]), options(50))
+        story.play(1, story.ann)
+        story.ann.kill()
+    bob("verify PLAN --wait", b=[(0, 1)])
+    if case == "older job":
+        ann(f"apply PLAN {APPLY}", c=[(3,)])
+    story.cluster.configs["topic", "b"] |= {LEADERS: "0:0,0:1", FOLLOWERS: "0:0,0:1"}
+    before = story.configs()
+    ann(f"set-rf b 2 {APPLY}")
+    assert story.configs() == before
+
+
 def test_apply_clears_the_throttle_of_a_colleagues_move_that_follows_its_own(story, ann, bob):
     story.topic("a", (0,))
     ann(f"apply PLAN {APPLY}", a=[(2,)])
