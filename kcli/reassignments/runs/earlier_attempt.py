@@ -18,7 +18,13 @@ from kcli.reassignments.runs.preparation import PreparedRun
 from kcli.reassignments.throttles import cluster_throttles
 from kcli.reassignments.throttles.cluster_throttles import ClearedThrottles
 from kcli.reassignments.throttles.throttle_claims import claims_of_listed_moves, places
-from kcli.reassignments.throttles.throttle_configs import finished_moves
+from kcli.reassignments.throttles.throttle_configs import (
+    ThrottleConfigs,
+    finished_moves,
+    parse_list,
+    replica_lists,
+    replication_routes,
+)
 
 
 class EarlierAttempt(NamedTuple):
@@ -46,11 +52,24 @@ def find_earlier_attempt(admin: Admin, run: PreparedRun) -> EarlierAttempt:
     moves = _without_permanent_throttles(moves, run)
     if claims := claims_of_listed_moves(moves, configs, relocating):
         return EarlierAttempt(frozenset(targets).union(move.topic_partition for move in moves), claims)
-    # Beside permanent throttled replicas, the lists describe no move, and only the journal knows the last run's. The
-    # rate of a dead broker alone does not count, or it would fail every later run.
-    last_run = [entry for entry in run.history[:1] if entry.action == "apply" and places(entry.claims).topics]
-    own_moves = _own_moves(run, last_run)
-    return EarlierAttempt(frozenset(move.topic_partition for move in own_moves.values() if serves_goal(move)))
+    # Beside permanent throttled replicas, the lists describe no move, and only the journal knows the last run's.
+    last_run = [entry for entry in run.history[:1] if entry.action == "apply"]
+    own_moves = _own_moves(run, last_run).values()
+    if not _are_permanent_lists_unchanged(unreleased_claims(last_run), own_moves, configs):
+        return EarlierAttempt()
+    return EarlierAttempt(frozenset(move.topic_partition for move in own_moves if serves_goal(move)))
+
+
+def _are_permanent_lists_unchanged(claims: Claims, moves: Iterable[Reassignment], configs: ThrottleConfigs) -> bool:
+    """Return whether a run has found permanent throttled replicas, and its lists are still as it has left them.
+
+    Otherwise, somebody has taken charge of the throttle since, and even an equal rate may be theirs.
+    """
+    added = replica_lists(replication_routes(moves, (), {}))
+    lists = {key: parse_list(claim.value or claim.original) for key, claim in claims.items() if key.kind == "topic"}
+    return any(lists.values()) and all(
+        items <= parse_list(configs.get(key)) <= items.union(added.get(key, ())) for key, items in lists.items()
+    )
 
 
 def _own_moves(run: PreparedRun, entries: Entries) -> dict[TopicPartition, Reassignment]:

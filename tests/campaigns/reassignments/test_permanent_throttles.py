@@ -266,6 +266,26 @@ def test_a_planner_restores_the_rates_of_a_killed_attempt_whose_moves_have_ended
     assert story.configs() == (before if topic == "b" else throttled)
 
 
+@pytest.mark.parametrize(
+    ("before", "later"),
+    [("*", "0:0"), ("0:0", "0:0,0:2"), (None, "0:0"), (None, "*"), (None, None)],
+    ids=["narrowed", "extended", "listed", "wildcard", "only rates"],
+)
+def test_a_planner_keeps_a_throttle_that_was_set_after_its_killed_attempt(story, ann, bob, before, later):
+    story.topic("b", (0,))
+    story.cluster.configs["topic", "b"] |= dict.fromkeys((LEADERS, FOLLOWERS), before) if before else {}
+    story.ann.apply(plan(b=[(0, 1)]), options(50))
+    story.play(1, story.ann)
+    story.ann.kill()
+    story.play(10)
+    bob("unthrottle --yes")
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(50 * MB)
+    story.cluster.configs["topic", "b"] |= dict.fromkeys((LEADERS, FOLLOWERS), later) if later else {}
+    throttled = story.configs()
+    ann(f"set-rf b 2 {APPLY}")
+    assert story.configs() == throttled
+
+
 def test_a_planner_fails_only_once_for_the_throttle_of_a_killed_attempt_on_a_dead_broker(story, ann, permanent):
     story.topic("b", (3,))
     story.cluster.configs["topic", "b"] |= {LEADERS: "*", FOLLOWERS: "*"}
