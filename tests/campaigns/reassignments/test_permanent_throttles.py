@@ -286,6 +286,29 @@ def test_a_planner_keeps_a_throttle_that_was_set_after_its_killed_attempt(story,
     assert story.configs() == throttled
 
 
+def test_a_planner_keeps_the_only_list_that_was_changed_after_its_killed_attempt(story, ann):
+    story.topic("b", (0,))
+    story.cluster.configs["topic", "b"] |= {LEADERS: "*", FOLLOWERS: "*"}
+    story.ann.apply(plan(b=[(0, 1)]), options(50))
+    story.play(1, story.ann)
+    story.ann.kill()
+    story.play(10)
+    story.cluster.configs["topic", "b"][LEADERS] = "0:0"
+    ann(f"set-rf b 2 {APPLY}")
+    assert story.configs()["b"] == {LEADERS: "0:0", FOLLOWERS: "*"}
+
+
+def test_a_planner_clears_the_wildcards_that_replaced_the_overlong_lists_of_its_killed_attempt(story, ann):
+    story.topic("b", *[(0, 1, 2)] * 2000, megabytes=0)
+    story.ann.apply(plan(b=[(0, 1, 2, 3)] * 2000), options(50, batch_size=2000))
+    story.play(1, story.ann)
+    story.ann.kill()
+    story.play(10)
+    assert story.configs()["b"][LEADERS] == "*"
+    ann(f"set-rf b 4 {APPLY}")
+    assert story.configs() == {}
+
+
 def test_a_planner_fails_only_once_for_the_throttle_of_a_killed_attempt_on_a_dead_broker(story, ann, permanent):
     story.topic("b", (3,))
     story.cluster.configs["topic", "b"] |= {LEADERS: "*", FOLLOWERS: "*"}
