@@ -1,4 +1,4 @@
-"""Parses JSON Web Tokens (JWT), without checking their signatures.
+"""Parses and writes JSON Web Tokens (JWT), without checking or computing their signatures.
 
 Source: RFC 7515 (compact serialization), RFC 7519.
 """
@@ -32,6 +32,15 @@ def read(text: str) -> WebToken:
         raise ValueError("it does not have three parts in base64url")
     header, claims, signature = map(_decoded, parts)
     return WebToken(json_object(header), json_object(claims), ".".join(parts[:2]).encode(), signature)
+
+
+def signed_text(header: Mapping[str, Any], claims: Mapping[str, Any]) -> str:
+    """Return the first two parts of a JSON Web Token, which its signature covers."""
+    return ".".join(encoded(json.dumps(part, separators=(",", ":")).encode()) for part in (header, claims))
+
+
+def encoded(part: bytes) -> str:
+    return base64.urlsafe_b64encode(part).decode().rstrip("=")
 
 
 def _decoded(text: str) -> bytes:

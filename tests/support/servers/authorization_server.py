@@ -34,7 +34,7 @@ class AuthorizationServer:
     def token(self, **claims: Any) -> str:
         now = int(time.time_ns() // 10**9)
         claims_set = {"sub": "ann", "iat": now, "exp": now + 3600, "iss": "tests"} | claims
-        return jwt.encode(claims_set, self.key, "ES256", {"kid": KEY_ID})
+        return jwt.encode(claims_set, jwt.Key.load(self.key, "ES256"), headers={"kid": KEY_ID})
 
     def keys(self) -> bytes:
         shown = json.loads(jwt.algorithms.ECAlgorithm.to_jwk(self.key.public_key()))

@@ -190,7 +190,7 @@ def signing(tmp_path_factory: pytest.TempPathFactory) -> tuple[RSAPrivateKey, di
 def last_request(server: AuthorizationServer, name: str, key: RSAPrivateKey) -> tuple[dict[str, str], dict[str, Any]]:
     """Return the last token request's form without its assertion, and the assertion's claims."""
     form = dict(server.requests[-1])
-    return form, jwt.decode(form.pop(name), key.public_key(), ["RS256"], audience="tests")
+    return form, jwt.decode(form.pop(name), jwt.Key.load(key.public_key(), "RS256"), audience="tests")
 
 
 def test_jwt_bearer_token_request_contains_a_signed_assertion_and_the_scope(
