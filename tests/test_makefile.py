@@ -20,7 +20,7 @@ pytestmark = pytest.mark.skipif(shutil.which("make") is None, reason="There is n
 @pytest.fixture
 def install(tmp_path):
     """Returns whether make succeeds with an interpreter whose venv and pip end with these commands."""
-    for name in ("Makefile", "pyproject.toml", "constraints.txt"):
+    for name in ("Makefile", "pyproject.toml", "constraints.txt", ".python-version"):
         shutil.copy(ROOT / name, tmp_path)
 
     def run(*variables, venv="true", pip="true"):

@@ -39,16 +39,26 @@ jobs:
       # The simulator's seeds are recorded with this version.
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: "25"
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.27"
+      - uses: actions/setup-node@v6
+        with:
+          node-version: "26"
       # Ubuntu forbids user namespaces. Without them, the commands of the manual would be skipped.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      # The runner has Java, Maven, Go, Node.js, Chrome, PowerShell, pipx and sshd. Some tests run kcli as another user.
+      # The runner has Maven, Chrome, PowerShell, pipx and sshd. Some tests run kcli as another user.
       - name: Install what the tests would skip
         run: |
           sudo apt-get update
           sudo apt-get install --yes zsh fish krb5-kdc krb5-admin-server krb5-user libkrb5-dev
           pipx install uv
-          make .venv/bin/.installed PYTHON=python3.11
+          make .venv/bin/.installed
           .venv/bin/pip install gssapi
           chmod o+x "$HOME"
       - run: >-
@@ -68,6 +78,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0
+      - uses: actions/setup-python@v6
+        with:
+          python-version-file: .python-version
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make pytest CONSTRAINTS=
 
@@ -80,11 +93,11 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.13"
+          python-version-file: .python-version
       - uses: actions/setup-java@v5
         with:
           distribution: temurin
-          java-version: "21"
+          java-version: "25"
       - run: python -m pip install -c constraints.txt ".[sql]" pytest pytest-timeout
       - name: Download Apache Kafka
         working-directory: ${{ runner.temp }}

@@ -16,7 +16,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
         with:
-          python-version: "3.11"
+          python-version-file: .python-version
       - name: Build the sdist, and the wheel from the sdist
         run: pipx run --spec build pyproject-build && pipx run twine check --strict dist/*
       - name: Check the version

@@ -172,7 +172,7 @@ def start_with(action: str, number: int) -> "subprocess.CompletedProcess[str]":
 
 @pytest.mark.parametrize(
     ("action", "number"),
-    [("press_ctrl_c()", 3), ("Finalized()", 3), ("type('Owner', (), {'member': Member()})", 3), ("press_ctrl_c()", 25)],
+    [("press_ctrl_c()", 3), ("Finalized()", 3), ("type('Owner', (), {'member': Member()})", 3), ("press_ctrl_c()", 15)],
     ids=["first import", "finalizer", "new class", "later import"],
 )
 def test_ctrl_c_during_the_start_ends_with_130_and_no_traceback(action: str, number: int) -> None:

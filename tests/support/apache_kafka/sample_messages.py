@@ -6,7 +6,7 @@ tests of the codecs compare with kio where they can, and with these bytes otherw
 
 import json
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 from uuid import UUID
 
@@ -36,9 +36,13 @@ def main() -> None:
 
 
 def newer_than_kio() -> Iterator[tuple[str, int, Struct]]:
-    """Yield the name, version and struct of each message version that kio lacks."""
+    """Return the name, version and struct of each message version that kio lacks."""
+    return message_versions(omitted=versions)
+
+
+def message_versions(omitted: Callable[[str], Iterable[int]] = lambda api: ()) -> Iterator[tuple[str, int, Struct]]:
     for key, (module_name, stem, oldest, newest, _) in APIS.items():
-        for version in sorted({*range(oldest, newest + 1)} - {*versions(module_name)}):
+        for version in sorted({*range(oldest, newest + 1)} - {*omitted(module_name)}):
             yield f"{stem}Request", version, api.request_struct(key, version)
             yield f"{stem}Response", version, api.response_struct(key, version)
 

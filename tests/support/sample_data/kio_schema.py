@@ -51,13 +51,6 @@ def kafka_name(name: str, kafka_type: str) -> str:
     return name.replace("k_raft", "kraft")
 
 
-# Fields that Kafka has renamed since: struct, kio's name, and ours.
-RENAMED = {
-    ("StreamsGroupHeartbeatResponse", "acceptable_recovery_lag"): "acceptable_recovery_lag_legacy",
-    ("TxnOffsetCommitRequest", "generation_id"): "generation_id_or_member_epoch",
-}
-
-
 @cache
 def fields_of(entity: type[Any]) -> tuple[KioField, ...]:
     return tuple(_fields_of(entity))
@@ -69,7 +62,7 @@ def _fields_of(entity: type[Any]) -> Iterator[KioField]:
         inner = shape.type_ if "Entity" in type(shape).__name__ else None
         kafka_type = str(field.metadata.get("kafka_type", ""))
         yield KioField(
-            name=RENAMED.get((entity.__name__, field.name)) or kafka_name(field.name, kafka_type),
+            name=kafka_name(field.name, kafka_type),
             attribute=field.name,
             kafka_type=kafka_type,
             entity=inner,

@@ -32,7 +32,7 @@ from kcli_protocol.messages.join_group import JoinGroupResponse
 from kcli_protocol.messages.metadata import MetadataResponse, MetadataResponsePartition, MetadataResponseTopic
 from kcli_protocol.messages.produce import PartitionProduceData, ProduceRequest, TopicProduceData
 from tests.support.apache_kafka.kafka import Unavailable
-from tests.support.apache_kafka.sample_messages import KAFKA_BYTES, newer_than_kio, sample_message
+from tests.support.apache_kafka.sample_messages import KAFKA_BYTES, message_versions, newer_than_kio, sample_message
 from tests.support.sample_data.kio_schema import DIRECTIONS, Direction, message_class, versions
 from tests.support.sample_data.wire_messages import as_version, kio_bytes, kio_read, newest, random_messages, to_kio
 from tools import generate_messages
@@ -78,15 +78,16 @@ def test_messages_equal_those_of_kio_and_survive_a_round_trip(key: int, directio
             assert kio_read(bytes(ours), entity) == to_kio(message, entity), version
 
 
-def test_messages_that_kio_lacks_equal_those_of_kafka() -> None:
+def test_the_messages_of_the_last_release_equal_those_of_kafka() -> None:
     """After a Kafka release, update the bytes with `python -m tests.support.apache_kafka.sample_messages`."""
     encoded_by_kafka = dict(line.rsplit(" ", 1) for line in KAFKA_BYTES.read_text().splitlines())
-    structs = {f"{name} {version}": struct for name, version, struct in newer_than_kio()}
-    assert encoded_by_kafka.keys() == structs.keys()
-    for name, struct in structs.items():
+    assert encoded_by_kafka.keys() >= {f"{name} {version}" for name, version, _ in newer_than_kio()}
+    structs = {f"{name} {version}": struct for name, version, struct in message_versions()}
+    for name, expected in encoded_by_kafka.items():
+        struct = structs[name]
         message, out = sample_message(struct), bytearray()
         codec.encoder(struct)(message, out)
-        assert out.hex() == encoded_by_kafka[name], name
+        assert out.hex() == expected, name
         assert codec.decoder(struct)(out, 0) == (message, len(out)), name
 
 
