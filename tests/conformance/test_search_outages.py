@@ -6,7 +6,7 @@ import signal
 import socket
 import subprocess
 import sys
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from string import ascii_letters
 from urllib.error import HTTPError
 from urllib.request import urlopen
@@ -204,8 +204,11 @@ def test_the_monitors_api_explains_an_empty_search(cluster, source, tmp_path):
                 return json.load(response)["failed"]
 
         def has_polled():
-            with suppress(HTTPError):
+            try:
                 return failures("42") == []
+            except HTTPError as not_ready:
+                not_ready.close()
+                return False
 
         until(has_polled, 60, "the first poll")
         assert failures("43")[0].startswith("Some values are binary")
