@@ -1,6 +1,7 @@
 """kcli hosts check and up, over ssh: problems are found before anything is changed."""
 
 import re
+import sysconfig
 
 from tests.support.machines.hosts import Network
 from tests.support.waiting import until
@@ -65,7 +66,7 @@ def test_hosts_check_reports_full_disks_and_wrong_clocks(hosts: Network) -> None
     """Only Python on the host sees the wrong time; the clock itself does not change."""
     hosts["h1"].sh("mkdir -p /var/lib/kafka/data; mount -t tmpfs -o size=100m tmpfs /var/lib/kafka/data")
     wrong_time = "import time\nnow = time.time_ns\ntime.time_ns = lambda: now() - 90_000_000_000\n"
-    library = hosts["h2"].sh("python3 -c 'import sysconfig; print(sysconfig.get_path(\"stdlib\"))'").strip()
+    library = sysconfig.get_path("stdlib")  # kcli prefers the same Python on the hosts
     hosts["h2"].sh(f"cat > {library}/sitecustomize.py", wrong_time)
     try:
         out = hosts.admin.run("kcli hosts check").stdout

@@ -2,6 +2,7 @@
 
 import json
 import shlex
+import sys
 
 import kubernetes_validate
 import pytest
@@ -16,7 +17,7 @@ from tests.support.project.pages import code_blocks
 WORKERS = ["worker-1", "worker-2"]
 SMALLER = {"60s": "4s", "10s": "1s", "20MB/s": "500kB/s"}
 RECORDS_OF_A_WORKER = 2000
-LAUNCHER = '#!/bin/sh\nPYTHONPATH=/opt/worker exec python3 -P -m kcli "$@"\n'
+LAUNCHER = f'#!/bin/sh\nPYTHONPATH=/opt/worker exec python3.{sys.version_info.minor} -P -m kcli "$@"\n'
 
 pytestmark = pytest.mark.timeout(600)
 
