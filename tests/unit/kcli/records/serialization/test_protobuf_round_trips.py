@@ -4,6 +4,7 @@ The Protobuf runtime writes the bytes, and its JSON parser reads the printed out
 """
 
 import random
+import warnings
 
 import pytest
 from google.protobuf import json_format, message_factory
@@ -85,5 +86,6 @@ def test_a_printed_message_is_written_back_as_the_same_bytes(seed, syntax):
             assert codec.encode(exact_json.loads(printed)) == data, (name, printed)
             # The runtime's parser rejects the largest float, even as its own printer writes it.
             if not remarks and b"3.4028235e" not in printed:
-                parsed = json_format.Parse(printed, message_class(), descriptor_pool=compiled.pool)
+                with warnings.catch_warnings(action="ignore", category=FutureWarning):  # of its base64, on Python 3.15
+                    parsed = json_format.Parse(printed, message_class(), descriptor_pool=compiled.pool)
                 assert parsed.SerializeToString(deterministic=True) == data, (name, printed)
