@@ -171,7 +171,9 @@ def java(name: str, *options: str, also: Sequence[Path] = (), version: str = VER
     program = str(Path(home) / "bin" / "java") if home else shutil.which("java")
     if not program:
         raise Unavailable("Apache Kafka runs on Java 17 or newer, and there is no `java` on the PATH")
-    return [program, *options, "-cp", os.pathsep.join([*map(str, also), f"{libs(version)}/*"]), name]
+    # Without these, Java 25 adds warnings about Kafka's libraries to the output of the tools.
+    allowed = ("--enable-native-access=ALL-UNNAMED", "-Dsun.misc.unsafe.memory.access=allow")
+    return [program, *allowed, *options, "-cp", os.pathsep.join([*map(str, also), f"{libs(version)}/*"]), name]
 
 
 def tool_command(name: str, *args: str, version: str = VERSION) -> list[str]:
