@@ -140,12 +140,18 @@ def test_message_indexes_follow_the_proto_source_then_the_descriptor():
         ("Known", {"detail": {"@type": "a/shop.Known", "price": "x"}}, "value.detail.price: expected a decimal"),
         ("Order", {"rnak": 1}, "value.rnak: shop.Order has no such field. Did you mean rank?"),
         ("Known", {"at": "today"}, "value.at: Failed to parse timestamp"),
+        ("Order", {"token": "ab!cd"}, "value.token: expected bytes in base64"),
     ],
 )
 def test_invalid_protobuf_value_error_includes_its_path(name, value, message):
     with pytest.raises(InvalidValue) as error:
         codec_of(name).encode(value)
     assert error.value.describe("value").startswith(message)
+
+
+@pytest.mark.parametrize("typed", ["+/8=", "-_8=", "+/8"])
+def test_bytes_may_be_in_either_alphabet_of_base64(typed):
+    assert codec_of("Order").encode({"token": typed}) == written("Order", r'token: "\373\377"')
 
 
 def test_bytes_that_are_not_the_protobuf_message_are_undecodable():
