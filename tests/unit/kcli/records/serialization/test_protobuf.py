@@ -154,6 +154,11 @@ def test_bytes_may_be_in_either_alphabet_of_base64(typed):
     assert codec_of("Order").encode({"token": typed}) == written("Order", r'token: "\373\377"')
 
 
+def test_a_quoted_float_keeps_the_sign_of_its_exponent():
+    expected = written("Order", 'items { key: "a" value { weights: 150 } }')
+    assert codec_of("Order").encode({"items": {"a": {"weights": ["1.5e+2"]}}}) == expected
+
+
 def test_bytes_that_are_not_the_protobuf_message_are_undecodable():
     with pytest.raises(Undecodable, match=r"not a message of the type shop\.Order"):
         codec_of("Order").decode(b"\xff")
