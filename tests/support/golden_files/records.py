@@ -64,7 +64,8 @@ TIMESTAMP, AVERAGE = (
     re.compile(r'(?<="timestamp":)\d{13}|(?<=\t)\d{13}(?=\t)'),
     re.compile(r'(?<="avg_throughput":)[\d.E-]+'),
 )
-SENT = re.compile(r'("offset":\d+),("topic":"[^"]*"),("partition":\d+)')  # the JVM prints these fields in varying order
+# The JVM prints these three fields in varying order.
+SENT = re.compile(r'("producer_send_success".*)' + 3 * r'(,"offset":\d+|,"partition":\d+|,"topic":"[^"]*")')
 BEGAN = re.compile(r"\t\d{13} +\t\d+ *\t")
 USAGE = re.compile(r"^usage: kafka-producer-perf-test\n(?: .*\n)+", re.MULTILINE)
 HELP = re.compile(r"^(?:Usage: kcli .*|usage: .*?^optional arguments:.*)", re.MULTILINE | re.DOTALL)
@@ -191,7 +192,7 @@ class Place:
         text = USAGE.sub("<usage>\n", METRICS.sub("<metrics>\n", HELP.sub("<help text>\n", text)))
         text = TIMESTAMP.sub("<ms>", AVERAGE.sub("<rate>", text))
         text = REPLICA.sub(r"\1<n>\t\2<ms>\t<ms>\t", text)
-        text = SENT.sub(r"\1,\3,\2", BEGAN.sub("\t<ms>\t<ms>\t", text))
+        text = SENT.sub(lambda m: m[1] + "".join(sorted(m.groups()[1:])), BEGAN.sub("\t<ms>\t<ms>\t", text))
         text = FEATURES_EPOCH.sub(r"\1<n>", SCRAM.sub("<salt and keys>", text))
         text = UUID.sub(lambda m: m[0] if m[2] in KEPT_UUIDS else f"{m[1]}<uuid>", text)
         text = OPTION_LIST.sub("<option list>\n", text)
