@@ -201,7 +201,10 @@ def test_pip_installs_kcli_next_to_an_application(environment: Path, tmp_path: P
 def test_install_from_testing_guide_keeps_application_dependency_versions(wheel: Path, tmp_path: Path) -> None:
     run(sys.executable, "-m", "venv", tmp_path)
     pip = tmp_path / "bin" / "python", "-m", "pip"
-    run(*pip, "install", "--no-compile", "fastapi==0.115.6", "opentelemetry-proto==1.37.0", "protobuf==6.31.1")
+    # For Python 3.14, no release of grpcio-tools that accepts protobuf 5 has wheels.
+    telemetry, protobuf = ("1.29.0", "5.29.3") if sys.version_info < (3, 14) else ("1.37.0", "6.31.1")
+    application = "fastapi==0.115.6", f"opentelemetry-proto=={telemetry}", f"protobuf=={protobuf}"
+    run(*pip, "install", "--no-compile", *application)
     versions = set(tmp_path.glob("lib/*/site-packages/*.dist-info"))
     commands = code_blocks((ROOT / "docs/guides/test-your-application.md").read_text(), "shell")[0]
     script = f"cd {tmp_path}; . bin/activate\n{commands.replace('~/kcli', f'--no-compile {wheel}')}"

@@ -81,6 +81,7 @@ def test_messages_equal_those_of_kio_and_survive_a_round_trip(key: int, directio
 def test_the_messages_of_the_last_release_equal_those_of_kafka() -> None:
     """After a Kafka release, update the bytes with `python -m tests.support.apache_kafka.sample_messages`."""
     encoded_by_kafka = dict(line.rsplit(" ", 1) for line in KAFKA_BYTES.read_text().splitlines())
+    assert encoded_by_kafka
     assert encoded_by_kafka.keys() >= {f"{name} {version}" for name, version, _ in newer_than_kio()}
     structs = {f"{name} {version}": struct for name, version, struct in message_versions()}
     for name, expected in encoded_by_kafka.items():
