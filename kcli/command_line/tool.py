@@ -10,7 +10,7 @@ from typing import Any
 import click
 
 from kcli.client.connection import contexts
-from kcli.command_line import callers, conventions, invocation, jopt_simple, suggestions
+from kcli.command_line import conventions, invocation, jopt_simple, prompts, suggestions
 from kcli.command_line.declaration import Action, DeclaredCommand, declared
 from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.jopt_simple import UnknownWord
@@ -82,7 +82,7 @@ class Tool(DeclaredCommand):
     def invoke(self, ctx: click.Context) -> Any:
         given = invocation.of(ctx).given
         try:
-            with presenting(given.presentation), callers.identified(given.presentation):
+            with presenting(given.presentation), prompts.enabled_for(given.presentation):
                 return super().invoke(ctx)
         except Failure as failure:
             self._complete_failure(ctx, failure, given)

@@ -7,7 +7,6 @@ from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
 from kcli.client.model.groups import EMPTY
 from kcli.command_line import dry_runs, unknown
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, RepeatRejected, exception_class
 from kcli.groups import lookup
@@ -41,9 +40,7 @@ class GroupRemoval(ABC):
     def run(self, presentation: Presentation) -> Report:
         if self.request.dry_run:
             return self.dry_run()
-        prompt = Prompt(
-            [f"  {name}" for name in self.names], f"Delete these {self.noun}s?", self.request.yes, Caller.SCRIPT
-        )
+        prompt = Prompt([f"  {name}" for name in self.names], f"Delete these {self.noun}s?", self.request.yes)
         rejections = {name: error for name, error in self.delete(prompt).items() if error}
         for name, error in rejections.items():
             self.errors[name] = DeletionError(exception_class(error.code), error.message)

@@ -9,7 +9,6 @@ from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.command_line import confirmation, prompts, unknown
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import OffsetChange, Resets, commit_resets, plan_commit, with_log_starts
@@ -49,14 +48,12 @@ class GroupReset(ABC):
 
     def run(self) -> Report:
         resets = self.plan_resets()
-        if self.has_own_view or not self.presentation.is_text or prompts.asks(Caller.SCRIPT):
+        if self.has_own_view or not self.presentation.is_text or prompts.can_ask():
             resets = with_log_starts(self.admin, resets)
         preview = self.preview(resets)
         failures: Sequence[str] = ()
         if self.request.execute:
-            prompt = Prompt(
-                [*unknown.error_lines(self.failed), *preview], "Reset these offsets?", self.request.yes, Caller.SCRIPT
-            )
+            prompt = Prompt([*unknown.error_lines(self.failed), *preview], "Reset these offsets?", self.request.yes)
             resets, failures = self.commit(resets, prompt)
         else:
             self.show_dry_run(preview if any(resets.values()) else ())
@@ -91,7 +88,7 @@ class GroupReset(ABC):
 
     def show_dry_run(self, preview: Sequence[str]) -> None:
         """Show the preview to an interactive user: only its total if Kafka's table is visible, too."""
-        if prompts.asks(Caller.SCRIPT) and not self.has_own_view:
+        if prompts.can_ask() and not self.has_own_view:
             is_table_visible = self.presentation.is_terminal and not self.request.export
             confirmation.show_plan(preview[-1:] if is_table_visible else preview)
 
@@ -131,7 +128,7 @@ class GroupReset(ABC):
         if not counts:
             return report._replace(failures=report.failures or ("There are no offsets to reset: specify --topic.",))
         request = self.request
-        lines = [] if request.execute and prompts.asks(Caller.SCRIPT) else [*preview]
+        lines = [] if request.execute and prompts.can_ask() else [*preview]
         if request.execute:
             lines += [f"Reset group {name} in {count_of(count, 'partition')}." for name, count in counts.items()]
         advice = None if request.execute or request.dry_run else "To reset these offsets, add --execute."
@@ -140,6 +137,6 @@ class GroupReset(ABC):
     def warn_of_new_group(self, name: str) -> None:
         """Warn that the reset would create a group. Scripts get the warning only if the name seems mistyped."""
         suggestion = lookup.suggest_group(self.admin, name) if len(self.names) == 1 else None
-        if suggestion or self.presentation.is_terminal_view or prompts.asks(Caller.SCRIPT):
+        if suggestion or self.presentation.is_terminal_view or prompts.can_ask():
             noun = f"{self.kind.name} group" if self.kind else "group"
             print_message(f"There is no {noun} {name} yet. {suggestion or 'A reset with --topic creates it.'}")

@@ -23,6 +23,7 @@ from typing import IO
 
 from kcli.changes.journal import RECEIPTS
 from kcli.client.connection import Connection, contexts
+from kcli.command_line import prompts
 from kcli.command_line.protection import APPROVED, PINNED
 from kcli.command_line.suggestions import SHOWN_OPTIONS
 from kcli.errors import Failure
@@ -105,7 +106,8 @@ class CommandProcess:
                 stderr=process_end,
                 pass_fds=[configs, secret, receipts],
                 start_new_session=True,
-                env={**os.environ, "TERM": "dumb", **variables},
+                # The page answers prompts, even if the monitor was started with CI set.
+                env={**os.environ, "TERM": "dumb", prompts.CI: "", **variables},
             )
             on_error.pop_all()
 
@@ -114,6 +116,7 @@ class CommandProcess:
         """The terminal's text without its yes/no prompts, and the pending prompt, if any."""
         output = self._output
         text = PRIVATE_OPTIONS.sub(lambda _: self._shown_options, ANSWERED_QUESTION.sub("", visible_text(output)))
+        text = text.replace(f"{prompts.how_to_skip()}\n", "")
         question = QUESTION.search(text[-1000:])
         if question is None:
             return text, None

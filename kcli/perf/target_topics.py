@@ -5,7 +5,6 @@ from collections.abc import Callable, Sequence
 from kcli.client.connection import Connection
 from kcli.client.model import NewTopic
 from kcli.command_line import options, prompts, suggestions
-from kcli.command_line.callers import Caller
 from kcli.errors import BrokerError, UsageError, few_of
 from kcli.printing import print_message
 from kcli_protocol.errors import ErrorCode
@@ -23,7 +22,7 @@ def topic_names(typed: str | None) -> list[str]:
 
 def confirm_test_records(connection: Connection, topics: Sequence[str], *, yes: bool) -> None:
     """Prompt a person before producing to topics that groups consume. Raises Failure."""
-    if yes or {*topics} == {DEFAULT_TOPIC} or not prompts.asks(Caller.PERSON):
+    if yes or {*topics} == {DEFAULT_TOPIC} or not prompts.can_ask():
         return
     # These import the admin client, which other runs do not need.
     from kcli.changes.effects.usage import consumer_lines
@@ -33,7 +32,7 @@ def confirm_test_records(connection: Connection, topics: Sequence[str], *, yes: 
         consumers = consumer_lines(admin, topics)
     if consumers:
         warning = f"The test records will stay in {few_of(topics)}, and applications may fail on them."
-        confirmation.confirm(confirmation.Prompt([warning, *consumers], "Produce them anyway?", yes, Caller.PERSON))
+        confirmation.confirm(confirmation.Prompt([warning, *consumers], "Produce them anyway?", yes))
 
 
 def create_default_topic(connection: Connection) -> None:

@@ -297,9 +297,9 @@ def test_verifiable_consumer_reports_its_shutdown_events_on_sigterm(node: Node, 
     assert records[3]["offsets"] == [{"topic": topic, "partition": 0, "offset": 100}]
 
 
-def on_terminal(*words: str, reply: bytes = b"", is_typed: bool = True) -> bytes:
-    """Run a line as an interactive shell does, or else as a program that captures it does. Return what is shown."""
-    line = [*(IN_TERMINAL_SESSION if is_typed else ()), sys.executable, "-m", "kcli", *words]
+def on_terminal(*words: str, reply: bytes = b"") -> bytes:
+    """Run a line as an interactive shell does. Return what is shown."""
+    line = [*IN_TERMINAL_SESSION, sys.executable, "-m", "kcli", *words]
     with closing(Terminal()) as terminal, open(terminal.theirs, "wb") as screen:
         with subprocess.Popen(line, stdin=screen, stdout=screen, stderr=screen) as process:
             terminal.type(reply + b"\n")
@@ -307,7 +307,7 @@ def on_terminal(*words: str, reply: bytes = b"", is_typed: bool = True) -> bytes
         return terminal.look()
 
 
-def test_only_a_person_is_prompted_before_it_moves_the_group_of_a_file(node: Node, tmp_path: Path) -> None:
+def test_only_a_person_is_prompted_before_it_moves_the_group_of_a_file(node: Node, tmp_path: Path, monkeypatch) -> None:
     topic = create_topic(node.bootstrap, partitions=1)
     produce(node.bootstrap, topic, VALUES, partition=0)
     (tmp_path / "app.properties").write_text(f"group.id={topic}\nauto.offset.reset=earliest\n")
@@ -316,7 +316,8 @@ def test_only_a_person_is_prompted_before_it_moves_the_group_of_a_file(node: Nod
     assert b"Nothing was changed." in on_terminal(*consume, "--max", "2", "--json", reply=b"n")
     assert b"[y/N]" not in on_terminal(*consume, "-n", "2")
     assert b"[y/N]" in on_terminal(*consume, "--max", "2", reply=b"y")
-    assert b"[y/N]" not in on_terminal(*consume, "--max", "2", is_typed=False)
+    monkeypatch.setenv("CI", "true")
+    assert b"[y/N]" not in on_terminal(*consume, "--max", "2")
     assert kcli(*consume, "--max", "1").stdout == b"4\n"
 
 

@@ -28,6 +28,7 @@ def home(tmp_path, monkeypatch):
     monkeypatch.chdir(directory)
     for variable in [variable for variable in os.environ if variable.startswith(("KCLI_", "XDG_", "PYTHONUTF8"))]:
         monkeypatch.delenv(variable)
+    monkeypatch.delenv("CI", raising=False)
     monkeypatch.setenv("HOME", str(directory))
     monkeypatch.setenv("USERPROFILE", str(directory))
     return directory

@@ -11,7 +11,6 @@ from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model.acls import Acl, ResourcePattern
 from kcli.command_line import confirmation, options
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.acls import plan, render
 from kcli.commands.acls.resources import JOURNAL, AclFilters, Acls
@@ -129,7 +128,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
         "removed": render.data(to_remove),
     }
     if not dry_run:
-        prompt = Prompt(render.undo_lines(to_add, to_remove), "Undo the change?", yes, Caller.SCRIPT)
+        prompt = Prompt(render.undo_lines(to_add, to_remove), "Undo the change?", yes)
         raise_first_error(carry_out_undo(reverse, prompt))
     if not reverse.pending:
         return Report("The ACLs are already those before that change.\n", data)

@@ -8,7 +8,6 @@ from kcli.changes.optional_reads import Unknown, if_available, may_hide_topics
 from kcli.client.admin import Admin
 from kcli.client.model import Topic
 from kcli.command_line import confirmation, suggestions
-from kcli.command_line.callers import Caller
 from kcli.errors import few_of
 from kcli.text.units import count_of
 
@@ -76,9 +75,9 @@ def _replica_lines(broker: int, topics: Sequence[Topic], live: Collection[int]) 
 
 
 def confirm(risks: Risks, broker: int) -> None:
-    """Ask a person about any risk, and require everyone's consent to a known one. Raises Failure."""
+    """Ask about any risk. Where kcli cannot ask, a known risk needs --yes. Raises Failure."""
     question = f"Unregister broker {broker}?"
     if risks.needs_consent:
         confirmation.require_confirmation(risks.lines, question, yes=False)
     elif risks.lines:
-        confirmation.confirm(confirmation.Prompt(risks.lines, question, False, Caller.PERSON))
+        confirmation.confirm(confirmation.Prompt(risks.lines, question, yes=False))

@@ -3,9 +3,8 @@
 from kcli.changes.effects import render, retention
 from kcli.changes.effects.amounts import DoomedRecords
 from kcli.changes.effects.impact import impact_lines
-from kcli.changes.effects.plan import POLICY, RETENTION_BYTES, RETENTION_MS, Effect, Losses
+from kcli.changes.effects.plan import Effect, Losses
 from kcli.command_line import prompts
-from kcli.command_line.callers import Caller
 from kcli.commands.configs.resources import EntityConfigs, Values
 from kcli.errors import few_of
 from kcli.topics.plan import internal_topics
@@ -25,9 +24,7 @@ class LossPreview:
         changes = resources.by_resource(new)
         self._topics = {resource.name: configs for resource, configs in changes.items() if resource.kind == "topic"}
         internal = [topic for topic in self._topics if internal_topics.warnings([topic])]
-        sets_retention = self._specifies(RETENTION_MS) or self._specifies(RETENTION_BYTES)
-        may_prompt = prompts.asks(Caller.SCRIPT if sets_retention else Caller.PERSON)
-        self._changes = changes if is_printed or may_prompt or internal else {}
+        self._changes = changes if is_printed or prompts.can_ask() or internal else {}
         self._shown = retention.find_losses(self._admin, self._changes)
         self._losses = Losses(
             {topic: loss for losses in self._shown.values() for topic, loss in losses.topics.items()},
@@ -44,20 +41,6 @@ class LossPreview:
         self.has_losses = self.harms_internal_topic or self._losses.effect is not Effect.NONE
         self.no_effect_lines = render.no_effect(self._losses.compacted_only)
         self.lines = render.retention_lines(self._losses) + internal_topics.warnings(self._harmed)
-
-    @property
-    def asks(self) -> Caller:
-        """Whom to prompt: a script only if the change harms an internal topic, or explicitly lowers a retention."""
-        is_explicit = any(
-            limit is not None and self._specifies(name)
-            for loss in self._losses.topics.values()
-            for name, limit in zip((RETENTION_MS, RETENTION_BYTES), loss.change.limits, strict=True)
-        )
-        return Caller.SCRIPT if self.harms_internal_topic or is_explicit else Caller.PERSON
-
-    def _specifies(self, limit: str) -> bool:
-        """Return whether the command sets the retention config `limit` on a topic, or a cleanup.policy with delete."""
-        return any(new.get(limit) is not None or "delete" in str(new.get(POLICY)) for new in self._topics.values())
 
     def impact_lines(self) -> list[str]:
         """Return the lines that list the affected topics, unless one is changed, the freed space, and the groups."""

@@ -4,7 +4,6 @@ from kcli.changes.change_history import NOTHING_CHANGED
 from kcli.changes.journal import ChangeEntry
 from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.configs import render
 from kcli.commands.configs.alter import UNDO_QUESTION
@@ -24,7 +23,7 @@ def undo_refill_change(admin: Admin, entry: ChangeEntry, *, dry_run: bool, yes: 
     if dry_run:
         text = "".join(f"{line}\n" for line in ("This would change:", *lines))
         return Report(text + NOTHING_CHANGED, render.edit_data(edit, changed=False))
-    errors = carry_out_undo(undo, Prompt(lines, UNDO_QUESTION, yes, Caller.SCRIPT))
+    errors = carry_out_undo(undo, Prompt(lines, UNDO_QUESTION, yes))
     failures = tuple(f"{resources.name(key)}: {error.message}" for key, error in errors.items() if error)
     text = "" if failures else "The throttles are as they were before that change.\n"
     return Report(text, render.edit_data(edit, changed=bool(undo.pending)), failures)

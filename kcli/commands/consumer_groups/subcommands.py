@@ -11,7 +11,6 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
 from kcli.command_line import dry_runs, options, prompts, unknown
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.option_types import ListOf
 from kcli.errors import BrokerError, Failure, UsageError
@@ -57,10 +56,10 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     if dry_run:
         return dry_runs.report(render.planned_offsets(current, by_group(reverse.new)), failures)
     preview = render.undo_preview(current, by_group(reverse.new))
-    errors = carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes, Caller.SCRIPT))
+    errors = carry_out_undo(undo_plan, Prompt([*failures, *preview], "Restore these offsets?", yes))
     restored = by_group({key: offset for key, offset in reverse.new.items() if errors[key] is None})
     # A user at a terminal has already seen these offsets in the confirmation prompt.
-    is_shown = prompts.asks(Caller.SCRIPT) and not any(errors.values())
+    is_shown = prompts.can_ask() and not any(errors.values())
     lines = [f"Offsets are as they were before {change.what}{'.' if is_shown else ':'}"] if restored else []
     lines += [] if is_shown else render.undo_preview(current, restored)
     data = {"action": "undo", "change": render.change_data(change._replace(former=render.offset_rows(restored)))}
@@ -116,7 +115,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
     failures: tuple[str, ...] = ()
     if resets and not dry_run:
         preview = render.reset_preview(plans)
-        prompt = Prompt([*unknown_lines, *preview], f"Commit these offsets for {target}?", yes, Caller.SCRIPT)
+        prompt = Prompt([*unknown_lines, *preview], f"Commit these offsets for {target}?", yes)
         change = plan_commit(admin, plans, {target: {**committed[target], **offsets}}, ids, is_relative=False)
         plans, failures = commit_resets(change._replace(action="copy"), plans, prompt)
     data = {

@@ -3,14 +3,13 @@
 from collections.abc import Sequence
 
 from kcli.command_line import options, suggestions
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt, may_proceed
 from kcli.doctor.model import Finding
 from kcli.doctor.render import finding_lines
 from kcli.errors import SUCCESS, Failure, UsageError
 from kcli.printing import print_message, print_result, terminal_columns
 
-PROMPT = Prompt((), "Run this?", yes=False, asks=Caller.KAFKA_SCRIPT, others_need_yes=True, on_stdout=True)
+PROMPT = Prompt((), "Run this?", yes=False, needs_yes=True, on_stdout=True)
 
 
 def require_terminal() -> None:

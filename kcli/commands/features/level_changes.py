@@ -14,7 +14,6 @@ from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
 from kcli.client.model.features import Feature
 from kcli.command_line import argparse4j, options
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.features import render
 from kcli.commands.features.levels import JOURNAL, FeatureLevels
@@ -142,7 +141,7 @@ def undo(admin: Admin, controllers: bool, entry: str | None, dry_run: bool, yes:
     # If a broker already reports the previous level, the journal entry determines the direction.
     current = {name: level for name, level in reverse.former.items() if level != reverse.new[name]}
     resources.modes = plan.reverse_modes(reverse.new, {**(change.new or {}), **current})
-    prompt = Prompt([f"  {render.recorded(reverse.former, reverse.new)}"], "Restore these levels?", yes, Caller.SCRIPT)
+    prompt = Prompt([f"  {render.recorded(reverse.former, reverse.new)}"], "Restore these levels?", yes)
     errors = resources.update(reverse.new, validate_only=True) if dry_run else carry_out_undo(undo_plan, prompt)
     steps = dict[str, dict[str, int]]()
     for name, level in reverse.new.items():

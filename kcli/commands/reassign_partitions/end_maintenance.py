@@ -7,7 +7,6 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.moves import ALL_LOG_DIRS, Cordons, RecordedReassignment
 from kcli.command_line import confirmation, dry_runs, suggestions
-from kcli.command_line.callers import Caller
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, show_and_execute
 from kcli.errors import Failure, UsageError, few_of
 from kcli.polling import Polling
@@ -120,7 +119,7 @@ def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) 
         return dry_runs.report(changes)._replace(advice="Add --execute to end the drain.")
     lines = [f"  {change}" for change in changes]
     confirmation.confirm(
-        confirmation.Prompt(lines, "Make these changes?", plan_options.yes, Caller.SCRIPT), confirmation.Subject(admin)
+        confirmation.Prompt(lines, "Make these changes?", plan_options.yes, needs_yes=True), confirmation.Subject(admin)
     )
     failures = cordons.restore_cordons(admin, removals)
     if failures:

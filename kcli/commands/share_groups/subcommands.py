@@ -4,7 +4,6 @@ from kcli.changes import change_history
 from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
 from kcli.command_line import dry_runs, options
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import describe, render, reset
 from kcli.commands.share_groups.resources import JOURNAL, StartOffsets
@@ -53,7 +52,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
     preview = [
         line for name, offsets in previous.items() for line in render.reset_preview(name, offsets, current[name])
     ]
-    prompt = Prompt([*failures, *preview], "Restore these offsets?", yes, Caller.SCRIPT)
+    prompt = Prompt([*failures, *preview], "Restore these offsets?", yes)
     errors = by_group(carry_out_undo(undo_plan, prompt))
     restored = {
         name: {partition: offset for partition, offset in offsets.items() if errors[name].get(partition) is None}

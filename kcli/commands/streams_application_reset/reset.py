@@ -11,7 +11,6 @@ from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
 from kcli.command_line import confirmation, prompts, unknown
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
@@ -62,7 +61,7 @@ def reset_application(admin: Admin, request: ResetRequest) -> Report:
         if uncertain and not (force or dry_run or requested):
             raise uncertain
         own_topics = [topic for topic in internal if topic not in others]
-        is_prompted = prompts.asks(Caller.PERSON) and not (dry_run or request.yes)
+        is_prompted = prompts.can_ask() and not (dry_run or request.yes)
         # Kafka's tool rejects a wrong --internal-topics only after it has reset the offsets.
         previewed = plan.topics_to_delete(own_topics, requested) if is_prompted else requested or own_topics
         streams_topics = StreamsTopics(admin, previewed, is_shown=is_prompted or (dry_run and sys.stderr.isatty()))
@@ -115,7 +114,7 @@ def _confirm(change: OffsetChange, topics: Sequence[str], streams_topics: Stream
     lines += [f"deletes the topic {topic}" for topic in topics]
     if lines:
         lines += streams_topics.preview.lines
-        confirmation.confirm(Prompt(lines, "Reset this application?", yes=False, asks=Caller.PERSON))
+        confirmation.confirm(Prompt(lines, "Reset this application?", yes=False))
         streams_topics.require_still_empty()
 
 

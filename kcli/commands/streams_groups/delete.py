@@ -6,7 +6,6 @@ from kcli.changes.execution import NoPrompt, execute_change
 from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
 from kcli.command_line import prompts
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import describe, render
 from kcli.commands.streams_groups.internal_topics import InternalTopics
@@ -38,7 +37,7 @@ class StreamsGroupRemoval(GroupRemoval):
         return self.dry_run_report(self._internal.names, self._notes.splitlines())
 
     def delete(self, prompt: Prompt) -> Errors[str]:
-        topics = StreamsTopics(self.admin, self._internal.names, is_shown=prompts.asks(Caller.SCRIPT))
+        topics = StreamsTopics(self.admin, self._internal.names, is_shown=prompts.can_ask())
         lines = [*prompt.lines, *(f"  topic {topic}" for topic in self._internal.names), *topics.preview.lines]
         prompt = prompt._replace(lines=lines, question="Delete these?")
         change = GroupDeletion(self.admin, self.admin.delete_streams_groups).plan(self.names)

@@ -10,7 +10,6 @@ from kcli.client.admin import Admin
 from kcli.client.model.groups import DEAD, EMPTY
 from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import confirmation, prompts
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import render as streams_groups
 from kcli.commands.streams_groups.internal_topics import InternalTopics
@@ -67,7 +66,7 @@ class StreamsGroupReset(GroupReset):
     def commit(self, resets: Resets, prompt: Prompt) -> tuple[Resets, Sequence[str]]:
         if not self._internal.names:
             return super().commit(resets, prompt)
-        topics = StreamsTopics(self.admin, self._internal.names, is_shown=prompts.asks(Caller.SCRIPT))
+        topics = StreamsTopics(self.admin, self._internal.names, is_shown=prompts.can_ask())
         change = self.offset_change(resets)
         # There may be only topics to delete.
         confirmation.confirm(prompt._replace(lines=[*topics.preview.lines, *prompt.lines]))

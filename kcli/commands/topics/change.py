@@ -7,7 +7,6 @@ from kcli.changes.execution import NoPrompt
 from kcli.client.admin import Admin
 from kcli.client.model import Topic, TopicListing
 from kcli.command_line import confirmation, prompts
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.topics.request import AlterRequest, DeleteRequest
 from kcli.errors import BrokerError, Failure
@@ -37,11 +36,6 @@ class ChosenTopics(NamedTuple):
     def internal_warnings(self) -> list[str]:
         internal = [topic for topic in self.topics if internal_topics.is_internal(topic.name, flagged=topic.internal)]
         return [internal_topics.warning(topic.name) for topic in internal]
-
-    @property
-    def asks(self) -> Caller:
-        """Scripts must confirm internal topics, and an expression, which may match more than intended."""
-        return Caller.JSON_SCRIPT if self.by_expression or self.internal_warnings else Caller.PERSON
 
 
 def choose_topics(admin: Admin, request: AlterRequest | DeleteRequest) -> ChosenTopics:
@@ -91,16 +85,16 @@ def prompt_for(chosen: ChosenTopics, effects: Sequence[str], action: str, declin
     """Return the prompt for a topic change, or the reason why it needs none. Internal topics always need one."""
     if warnings := chosen.internal_warnings:
         question = f"{action} {'it' if len(chosen.topics) == 1 else 'them'}?"
-        is_listed = len(warnings) < len(chosen.topics) and prompts.asks(chosen.asks)
+        is_listed = len(warnings) < len(chosen.topics) and prompts.can_ask()
         listing = render.listed_names(chosen.names) if is_listed else []
         return confirmation.required([*listing, *effects, *warnings], question, chosen.yes)
-    if not prompts.asks(chosen.asks):
+    if not prompts.can_ask():
         return NoPrompt.UNATTENDED
     if not (effects or chosen.by_expression):
         return NoPrompt.NO_LOSS
     lines = [*render.listed_names(chosen.names), *effects]
     question = render.question(action, chosen.names)
-    return Prompt(lines, question, chosen.yes, chosen.asks, is_warning=True, declined=declined)
+    return Prompt(lines, question, chosen.yes, is_warning=True, declined=declined)
 
 
 def warn(lines: Sequence[str]) -> None:

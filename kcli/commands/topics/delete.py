@@ -18,7 +18,7 @@ from kcli.topics.render import topics as render
 
 def delete(admin: Admin, request: DeleteRequest, presentation: Presentation) -> Report:
     chosen = change.choose_topics(admin, request)
-    is_shown = sys.stderr.isatty() if chosen.dry_run else prompts.asks(chosen.asks) and not chosen.yes
+    is_shown = sys.stderr.isatty() if chosen.dry_run else prompts.can_ask() and not chosen.yes
     preview = preview_deletion(admin, chosen.names) if is_shown else DeletionPreview()
     errors: Errors[str] = {}
     if chosen.dry_run:

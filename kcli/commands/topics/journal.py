@@ -18,7 +18,6 @@ from kcli.changes.undo import (
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, NewTopic
 from kcli.command_line import options
-from kcli.command_line.callers import Caller
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, Failure, few_of
 from kcli.report import Report
@@ -83,7 +82,7 @@ def _recreate_topics(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: b
         print_differences(WILL_DIFFER, differences)
         return Report(_dry_run_text(lines) if absent else TOPICS_EXIST, {"restored": absent, "dryRun": True})
     restoration = TopicRestoration(admin, map(_new_topic, deleted.values()))
-    prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes, Caller.SCRIPT)
+    prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
     raise_first_error(execute_change(restoration.plan(UNDO, change.id), prompt if absent else NoPrompt.NO_LOSS))
     change_history.settle_undo(JOURNAL, change)
     others = read_layouts(admin, restoration.taken) if restoration.taken else {}
@@ -168,7 +167,7 @@ def _delete_created_topics(admin: Admin, change: ChangeEntry, *, dry_run: bool, 
         return Report(_dry_run_text(lines), data)
     deletion = TopicDeletion(admin, topics).plan(UNDO, change.id)
     deletion = deletion._replace(is_derived=True, precondition=lambda: _require_empty(admin, names))
-    prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes, Caller.SCRIPT)
+    prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
     raise_first_error(execute_change(deletion, prompt))
     finish_undo(JOURNAL, deletion.resources.entry, differences)
     return Report("".join(f"Deleted topic {name}.\n" for name in names), data)

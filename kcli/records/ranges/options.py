@@ -6,7 +6,6 @@ import click
 
 from kcli.clock import wall_clock_ms
 from kcli.command_line import cluster_names, confirmation, options
-from kcli.command_line.callers import Caller
 from kcli.command_line.option_types import PAST_TIME, RATE_TEXT, TIME
 from kcli.errors import ConfigurationError
 from kcli.printing import print_message
@@ -143,4 +142,4 @@ def confirm_size(estimate: Estimate, *, yes: bool, advice: Sequence[str] = ()) -
         # Passing `where` marks this as a prompt that is not about a change.
         question = f"Read {describe_size(estimate)}?"
         where = cluster_names.current()
-        confirmation.confirm(confirmation.Prompt(advice, question, yes, Caller.SCRIPT, is_warning=True, where=where))
+        confirmation.confirm(confirmation.Prompt(advice, question, yes, is_warning=True, where=where))

@@ -103,12 +103,8 @@ class Terminal:
 
 
 class Keyboard(TerminalText):
-    """A terminal whose foreground process group has this leader."""
+    """A terminal that replaces standard input, and on which the user has typed `reply`."""
 
-    def __init__(self, reply, leader, monkeypatch):
+    def __init__(self, reply, monkeypatch):
         super().__init__(reply)
-        monkeypatch.setattr("os.tcgetpgrp", lambda descriptor: leader)
         monkeypatch.setattr("sys.stdin", self)
-
-    def fileno(self):
-        return -1

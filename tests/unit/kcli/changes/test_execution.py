@@ -257,7 +257,7 @@ def test_confirmed_undo_fails_if_the_value_changed_during_the_prompt(session, mo
 
 def test_topic_deletion_fails_if_the_topic_is_recreated_during_the_confirmation_prompt(session, monkeypatch):
     session.kcli("context set prod --bootstrap-server kafka-1:9093 --protected")
-    monkeypatch.setattr("sys.stdin", SlowUser("prod\n", session.replace_topic))
+    monkeypatch.setattr("sys.stdin", SlowUser("y\nprod\n", session.replace_topic))
     _, err, code = session.kcli("topics delete t --context prod")
     assert ("Topic 't' was deleted or replaced while the prompt was open" in err, code) == (True, 1)
 

@@ -1,7 +1,5 @@
 """A preview says how much space a deletion frees, and how many of its records each group has not read."""
 
-import os
-
 import pytest
 
 from kcli.changes.effects import render, usage
@@ -32,7 +30,7 @@ def preview(tmp_path, monkeypatch):
     """Run a command after the given changes to WORLD, decline its prompt, and return what it has printed."""
     script = Script(tmp_path)
     script(WORLD)
-    Keyboard("n\n", os.getpid(), monkeypatch)
+    Keyboard("n\n", monkeypatch)
     return lambda line, *changes: script("\n".join([*changes, f"terminal kcli {line}"]))
 
 

@@ -1,15 +1,12 @@
 """A command that permanently deletes records reports their count and consumers, and prompts an interactive user."""
 
-import os
-from contextlib import closing
-
 import pytest
 
 from kcli.changes.effects.render import WHOLE_SEGMENTS
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script, run
-from tests.support.running.terminal import Keyboard, Terminal
+from tests.support.running.terminal import Keyboard
 
 WORLD = """broker 1
 now 1700000000000
@@ -46,7 +43,7 @@ def world(tmp_path):
 
 @pytest.mark.parametrize("line", LOSSES)
 def test_interactive_user_is_shown_the_record_loss_and_prompted(line, world, tmp_path, monkeypatch):
-    Keyboard("n\n", os.getpid(), monkeypatch)
+    Keyboard("n\n", monkeypatch)
     _, err, code = run(line.split(), world, tmp_path)
     assert LOSSES[line] in err
     unread = f"Group billing has not read {1195 if 'rides' in line else 25} of these records."
@@ -54,32 +51,23 @@ def test_interactive_user_is_shown_the_record_loss_and_prompted(line, world, tmp
 
 
 @pytest.mark.parametrize("line", LOSSES)
-def test_command_behind_a_launcher_prompts(line, world, tmp_path, monkeypatch):
-    Keyboard("n\n", os.getppid(), monkeypatch)
-    monkeypatch.setattr("os.getpgrp", os.getppid)
-    _, err, code = run(line.split(), world, tmp_path, columns=200)
-    assert ("[y/N]" in err, code) == (True, 1)
-
-
-@pytest.mark.parametrize(("other_user", "code"), [(1, 1), (0, 0)], ids=["su -c", "a program's own terminal"])
-def test_only_another_users_terminal_prompts_from_a_new_session(other_user, code, world, tmp_path, monkeypatch):
-    with closing(Terminal()) as terminal, open(terminal.theirs) as keyboard:
-        terminal.type(b"n\n")
-        monkeypatch.setattr("sys.stdin", keyboard)
-        monkeypatch.setattr("os.geteuid", lambda: os.fstat(terminal.theirs).st_uid + other_user)
-        assert run(["topics", "delete", "rides"], world, tmp_path, columns=200)[2] == code
-    assert ("rides" in world.topics) == bool(code)
-
-
-@pytest.mark.parametrize("line", LOSSES)
-def test_script_that_captures_the_output_is_not_prompted(line, world, tmp_path, monkeypatch):
-    Keyboard("", os.getppid(), monkeypatch)
+def test_a_ci_job_on_a_terminal_is_not_prompted(line, world, tmp_path, monkeypatch):
+    Keyboard("", monkeypatch)
+    monkeypatch.setenv("CI", "true")
     assert run(line.split(), world, tmp_path)[1:] == ("", 0)
+
+
+@pytest.mark.parametrize("value", ["", "0", "false", "False"])
+def test_these_values_of_ci_count_as_unset(value, world, tmp_path, monkeypatch):
+    Keyboard("n\n", monkeypatch)
+    monkeypatch.setenv("CI", value)
+    _, err, code = run(["topics", "delete", "rides"], world, tmp_path)
+    assert ("[y/N]" in err, code, "rides" in world.topics) == (True, 1, True)
 
 
 @pytest.mark.parametrize("line", ["topics delete empty", "configs alter empty --add-config cleanup.policy=compact"])
 def test_change_to_an_empty_topic_needs_no_confirmation(line, world, tmp_path, monkeypatch):
-    Keyboard("", os.getpid(), monkeypatch)
+    Keyboard("", monkeypatch)
     assert run(line.split(), world, tmp_path)[1:] == ("", 0)
 
 
@@ -105,7 +93,7 @@ def deny(world, method):
 )
 def test_change_with_an_unknown_record_loss_also_prompts(line, denied, warning, world, tmp_path, monkeypatch):
     deny(world, denied)
-    Keyboard("n\n", os.getpid(), monkeypatch)
+    Keyboard("n\n", monkeypatch)
     _, err, code = run(line.split(), world, tmp_path)
     assert warning in err
     assert ("[y/N]" in err, code) == (True, 1)
@@ -113,7 +101,7 @@ def test_change_with_an_unknown_record_loss_also_prompts(line, denied, warning, 
 
 def test_deleting_a_retention_override_prompts_if_default_is_unreadable(world, tmp_path, monkeypatch):
     world.mute.add(1)
-    Keyboard("n\n", os.getpid(), monkeypatch)
+    Keyboard("n\n", monkeypatch)
     _, err, code = run(["configs", "alter", "rides", "--delete-config", "retention.ms"], world, tmp_path)
     assert "The retention that will apply could not be read" in err
     assert (code, world.configs["rides"]["retention.ms"]) == (1, "-1")
@@ -121,13 +109,13 @@ def test_deleting_a_retention_override_prompts_if_default_is_unreadable(world, t
 
 def test_topic_deletion_warns_of_consumer_groups_that_the_user_cannot_see(world, tmp_path, monkeypatch):
     world.has_denied = True
-    Keyboard("n\n", os.getpid(), monkeypatch)
+    Keyboard("n\n", monkeypatch)
     err = run(["topics", "delete", "rides"], world, tmp_path)[1]
     assert "1195 of these records.\nOther groups that this user cannot see may consume these records." in err
 
 
 def test_confirmed_change_fails_if_default_retention_drops_during_prompt(world, tmp_path, monkeypatch):
-    keyboard = Keyboard("y\n", os.getpid(), monkeypatch)
+    keyboard = Keyboard("y\n", monkeypatch)
 
     def lower_default_and_agree():
         world.configs["1"]["log.retention.hours"] = "1"
@@ -170,7 +158,7 @@ def test_counting_records_to_be_deleted_takes_as_many_requests_for_20_topics_as_
         script(WORLD)
         for number in range(topics):
             script(f"topic many-{number} 1:1:1\nlog many-{number} 0 0 30 1000 1")
-        Keyboard("y\n", os.getpid(), monkeypatch)
+        Keyboard("y\n", monkeypatch)
         assert run(line.split(), script.world, home)[2] == 0
         return script.world.requests
 
@@ -182,7 +170,7 @@ def test_streams_reset_prompts_and_its_undo_reports_the_deleted_internal_topic(t
     script(f"{WORLD}\ntopic billing-totals-changelog 1:1:1\nlog billing-totals-changelog 0 0 50")
     world = script.world
     reset = ["streams-application-reset", "--application-id", "billing", "--input-topics", "rides"]
-    Keyboard("n\ny\ny\n", os.getpid(), monkeypatch)
+    Keyboard("n\ny\ny\n", monkeypatch)
     _, err, code = run(reset, world, tmp_path)
     assert "This permanently deletes 50 records." in err
     assert (code, world.committed["billing"]["rides", 0].offset) == (1, 5)
@@ -197,7 +185,7 @@ def test_streams_reset_prompts_and_its_undo_reports_the_deleted_internal_topic(t
 
 @pytest.mark.parametrize("output", ["text", "json"])
 def test_several_topics_get_one_prompt_with_any_output_format(output, world, tmp_path, monkeypatch):
-    Keyboard("y\n", os.getpid(), monkeypatch)
+    Keyboard("y\n", monkeypatch)
     _, err, code = run(f"configs alter rides trips empty retention.ms=1h --output {output}".split(), world, tmp_path)
     assert (
         f"Brokers will delete records older than 1h 0m: up to 1230 now.\n{SEGMENTS}\nThat affects rides, trips.\n"
@@ -205,9 +193,3 @@ def test_several_topics_get_one_prompt_with_any_output_format(output, world, tmp
     )
     assert (err.count("[y/N]"), code) == (1, 0)
     assert [world.configs[topic]["retention.ms"] for topic in ("rides", "trips", "empty")] == ["3600000"] * 3
-
-
-def test_a_script_on_a_terminal_that_reads_json_gets_no_prompt(world, tmp_path, monkeypatch):
-    Keyboard("n\n", os.getppid(), monkeypatch)
-    _, err, code = run(["configs", "alter", "rides", "retention.ms=1h", "--json"], world, tmp_path)
-    assert (err, code) == ("", 0)

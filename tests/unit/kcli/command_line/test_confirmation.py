@@ -66,7 +66,9 @@ def test_prompt_in_kafkas_wording_is_preceded_by_the_cluster_name(world, tmp_pat
     monkeypatch.setattr("sys.stdin", SlowUser("n\n"))
     out, err, _ = run(["acls", "--remove", "--topic", "t"], world, tmp_path)
     assert out.startswith("Are you sure")
-    assert err == f"At prod (kafka-1:9093):\n{out}"  # standard output is not a terminal, so the prompt is repeated
+    assert (
+        err == f"To skip this prompt, add --force.\nAt prod (kafka-1:9093):\n{out}"
+    )  # standard output is not a terminal, so the prompt is repeated
 
 
 def test_prompt_identifies_a_cluster_without_a_context_by_its_first_three_addresses():

@@ -1,9 +1,7 @@
-"""Every prompt that the source declares has a row in the manual's table, which names the same callers."""
+"""Every prompt that the source declares has a row in the right one of the manual's two lists."""
 
 import ast
-import re
 
-from kcli.command_line.callers import Caller
 from tests.support import ROOT
 from tests.support.listed_prompts import listed_prompts
 
@@ -44,27 +42,21 @@ ROWS = {
     "reassignments/runs/announcement": ["applying a reassignment"],
     "records/ranges/options": ["querying"],
 }
-FIXED_CALLERS = {
-    "required": ({Caller.JSON_SCRIPT}, "need `--yes`"),
-    "require_confirmation": ({Caller.JSON_SCRIPT}, "need `--yes`"),
-    "prompt_as_kafka": ({Caller.KAFKA_SCRIPT}, "need `--force`"),
-}
+NEED_YES = ("required", "require_confirmation", "prompt_as_kafka")
 
 
 def declarations(source):
-    """Yield the possible lowest callers of each prompt, and what the others do. A computed caller may be any."""
+    """Yield for each prompt whether it needs --yes where kcli cannot ask."""
     calls = [node for node in ast.walk(ast.parse(source)) if isinstance(node, ast.Call)]
     for call in sorted(calls, key=lambda call: (call.lineno, call.col_offset)):
         function = ast.unparse(call.func).removeprefix("confirmation.")
         if function == "Prompt":
-            text = ast.unparse(call)
-            callers = {Caller[name] for name in re.findall(r"Caller\.(\w+)", text)} or {*Caller}
-            yield callers, "need `--yes`" if "others_need_yes=True" in text else "proceed"
-        elif function in FIXED_CALLERS:
-            yield FIXED_CALLERS[function]
+            yield "needs_yes=" in ast.unparse(call)
+        elif function in NEED_YES:
+            yield True
 
 
-def test_each_declared_prompt_has_a_row_with_its_callers():
+def test_each_declared_prompt_has_a_row_in_the_right_list():
     package = ROOT / "kcli"
     declared = {
         str(path.relative_to(package).with_suffix("")): prompts
@@ -77,7 +69,6 @@ def test_each_declared_prompt_has_a_row_with_its_callers():
 
     table = listed_prompts()
     for module, prompts in declared.items():
-        for (callers, lower_callers), beginning in zip(prompts, ROWS[module], strict=True):
+        for needs_yes, beginning in zip(prompts, ROWS[module], strict=True):
             (row,) = (row for row in table if row.change.startswith(beginning))
-            assert row.asks in callers, module
-            assert row.lower_callers == lower_callers, module
+            assert row.needs_yes == needs_yes, module

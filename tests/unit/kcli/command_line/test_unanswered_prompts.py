@@ -1,6 +1,5 @@
 """A prompt that nobody answers gives up, and changes nothing."""
 
-import os
 import select
 
 import pytest
@@ -10,6 +9,7 @@ from tests.support.running.terminal import TerminalText
 
 WORLD = "broker 1\ntopic rides 1:1:1\nlog rides 0 0 1200 1000 1"
 ACL = "--allow-principal User:bob --operation Write --topic rides"
+LISTS = "kcli topics --list\nkcli acls --list"
 
 
 class Keyboard(TerminalText):
@@ -19,7 +19,6 @@ class Keyboard(TerminalText):
         super().__init__(lines)
         self.waits_s = []
         monkeypatch.setattr("sys.stdin", self)
-        monkeypatch.setattr("os.tcgetpgrp", lambda descriptor: os.getpid())
         monkeypatch.setattr(select, "select", self.select)
 
     def fileno(self):
@@ -37,7 +36,15 @@ def script(tmp_path):
     return script
 
 
-@pytest.mark.parametrize(
+def prepare(script, line):
+    """Create what the line needs in order to prompt, and return the topics and ACLs."""
+    script(f"kcli acls --add {ACL}")
+    if "--context" in line:
+        script("kcli context set prod -b host1:9092 --protected")
+    return script(LISTS)
+
+
+each_kind_of_prompt = pytest.mark.parametrize(
     ("line", "option"),
     [
         ("topics delete rides", "--yes"),
@@ -45,20 +52,45 @@ def script(tmp_path):
         (f"acls --remove {ACL}", "--force"),
     ],
 )
+
+
+@each_kind_of_prompt
 def test_each_kind_of_prompt_gives_up_after_five_minutes(line, option, script, tmp_path, monkeypatch):
-    script(f"kcli acls --add {ACL}")
-    if "--context" in line:
-        script("kcli context set prod -b host1:9092 --protected")
-    before = script("kcli topics --list\nkcli acls --list")
+    before = prepare(script, line)
     keyboard = Keyboard("", monkeypatch)
 
     _, err, code = run(line.split(), script.world, tmp_path)
 
     assert "Nobody has answered the prompt within 5 minutes" in err
     assert (f"add {option}." in err, keyboard.waits_s, code) == (True, [300], 1)
-    assert script("kcli topics --list\nkcli acls --list") == before
+    assert script(LISTS) == before
     _, err, code = run([*line.split(), option], script.world, tmp_path)
     assert code == 0, err
+
+
+@each_kind_of_prompt
+def test_each_kind_of_prompt_fails_with_advice_at_the_end_of_its_input(line, option, script, tmp_path, monkeypatch):
+    before = prepare(script, line)
+    monkeypatch.setattr("sys.stdin", TerminalText(""))
+
+    _, err, code = run(line.split(), script.world, tmp_path)
+
+    assert f"To skip this prompt, add {option}.\n" in err
+    assert "The input has ended without an answer to the prompt" in err
+    assert (err.endswith(f"without a prompt, add {option}.\n"), code, script(LISTS)) == (True, 1, before)
+
+
+@pytest.mark.parametrize(
+    ("line", "option"), [("topics create trips --context prod", "--yes"), (f"acls --remove {ACL}", "--force")]
+)
+def test_a_ci_job_does_not_wait_for_a_required_confirmation(line, option, script, tmp_path, monkeypatch):
+    before = prepare(script, line)
+    keyboard = Keyboard("", monkeypatch)
+    monkeypatch.setenv("CI", "1")
+
+    _, err, code = run(line.split(), script.world, tmp_path)
+
+    assert (f"add {option}." in err, keyboard.waits_s, code, script(LISTS)) == (True, [], 1, before)
 
 
 def test_an_unclear_reply_repeats_the_question_with_the_same_limit(script, tmp_path, monkeypatch):

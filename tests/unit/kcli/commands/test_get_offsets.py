@@ -63,7 +63,8 @@ def test_delete_records_on_a_terminal_shows_a_preview_and_prompts(
     (tmp_path / "one.json").write_text('{"partitions": [{"topic": "t", "partition": 0, "offset": 2}]}')
     monkeypatch.setattr("sys.stdin", TerminalText(answer))
     _, err, ended = run(["delete-records", "--offset-json-file", "one.json"], world, tmp_path)
-    assert "1 record(s) of 1 partition(s) would be deleted\nDelete these records at localhost:9092? [y/N]: " in err
+    assert "1 record(s) of 1 partition(s) would be deleted\nTo skip this prompt, add --yes.\n" in err
+    assert "add --yes.\nDelete these records at localhost:9092? [y/N]: " in err
     assert (ended, world.logs["t", 0].start) == (code, start)
     assert "no records to delete" not in err
 

@@ -1,7 +1,5 @@
 """Who must consent before a broker that is in use is unregistered."""
 
-import os
-
 import pytest
 
 from tests.support.fake_admin.world import Script, run
@@ -30,7 +28,7 @@ def test_a_script_needs_yes_unless_it_calls_kafkas_script(line, is_unregistered,
 
 @pytest.mark.parametrize(("reply", "code"), [("y\n", 0), ("n\n", 1)])
 def test_a_person_sees_the_partitions_that_would_go_offline(reply, code, world, tmp_path, monkeypatch):
-    Keyboard(reply, os.getpid(), monkeypatch)
+    Keyboard(reply, monkeypatch)
     _, err, actual_code = run(["cluster", "unregister", "--id", "2"], world, tmp_path)
     assert "1 partition would go offline, because no other replica is in sync: solo-0." in err
     assert actual_code == code

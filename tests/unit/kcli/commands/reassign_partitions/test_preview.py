@@ -1,6 +1,5 @@
 """A plan gets the same preview on every route, and the preview is true."""
 
-import os
 from pathlib import Path
 
 import pytest
@@ -169,15 +168,11 @@ def test_execute_starts_no_plan_that_a_cordon_would_break(script: Script, option
     [("1", True, (1, 2)), ("1", False, (1,)), ("1,2,3", True, (1, 2, 3))],
 )
 @pytest.mark.parametrize("min_isr", [1, 2])
-def test_risks_prompt_a_person_but_no_background_job(
-    script, route, target, is_typed, expected, min_isr, monkeypatch
-) -> None:
+def test_risks_prompt_a_person_but_no_ci_job(script, route, target, is_typed, expected, min_isr, monkeypatch) -> None:
     script(f"set pay min.insync.replicas={min_isr}")
     generate(script, target)
-    terminal = SlowUser("n\n")
-    terminal.fileno = lambda: 0
-    monkeypatch.setattr("sys.stdin", terminal)
-    monkeypatch.setattr("os.tcgetpgrp", lambda _: os.getpid() if is_typed else -1)
+    monkeypatch.setattr("sys.stdin", SlowUser("n\n"))
+    monkeypatch.setenv("CI", "" if is_typed else "true")
     script(f"terminal kcli reassign {route}\nfinish")
     assert replicas(script) == expected
 
