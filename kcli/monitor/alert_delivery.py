@@ -16,6 +16,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from kcli.monitor.alert_rules import AlertNews
+from kcli.printing import print_message
 
 DELIVERY_TIMEOUT_S = 30.0  # for each alert
 # Limits on a receiver's undelivered alerts, beyond which the oldest are dropped.
@@ -68,14 +69,22 @@ class AlertDelivery:
             try:
                 _run_program(self._receiver.program, self._receiver.document(news))
             except Undelivered as reason:
-                self.error = f"{self._receiver.name}: {reason}"
+                self._set_error(f"{self._receiver.name}: {reason}")
                 while len(self._waiting) > MAX_WAITING:
                     self._waiting.popleft()
                 return
-            self.error = None
+            self._set_error(None)
             self._on_delivery(news)
             if self._waiting[0] is news:  # it may have been dropped in the meantime
                 self._waiting.popleft()
+
+    def _set_error(self, error: str | None) -> None:
+        """Report the start and the end of an outage on standard error too, since nobody may be looking at the page."""
+        if error and not self.error:
+            print_message(f"An alert could not be delivered. {error}\nDelivery is retried after each poll.")
+        elif self.error and not error:
+            print_message(f"{self._receiver.name} accepts alerts again.")
+        self.error = error
 
 
 def _run_program(program: Sequence[str], document: bytes) -> None:

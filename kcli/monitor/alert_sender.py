@@ -6,12 +6,16 @@ a server that responds one byte at a time.
 
 import json
 import smtplib
+import ssl
 import sys
 import urllib.request
 from collections.abc import Mapping
 from email.message import EmailMessage, Message
 from http.client import HTTPException
 from typing import IO, Any
+from urllib.error import URLError
+
+from kcli_security import tls
 
 SOCKET_TIMEOUT_S = 10.0
 
@@ -31,7 +35,9 @@ def send(document: Mapping[str, Any]) -> None:
     if "webhook" in document:
         headers = {"content-type": "application/json", "user-agent": "kcli-monitor"}
         request = urllib.request.Request(document["webhook"], alert, headers)
-        urllib.request.build_opener(_NoRedirects).open(request, timeout=SOCKET_TIMEOUT_S).close()
+        # Python's default context rejects a CA that `openssl req -x509` has made, which curl and Java accept.
+        https = urllib.request.HTTPSHandler(context=tls.client_context({}))
+        urllib.request.build_opener(_NoRedirects, https).open(request, timeout=SOCKET_TIMEOUT_S).close()
     else:
         _send_mail(document["mail"], document["subject"], alert)
 
@@ -46,8 +52,15 @@ def _send_mail(configs: Mapping[str, Any], subject: str, alert: bytes) -> None:
         server.send_message(message)
 
 
+def _describe(error: Exception) -> str:
+    reason = error.reason if type(error) is URLError else error
+    if isinstance(reason, ssl.SSLCertVerificationError) and reason.verify_code in tls.UNKNOWN_CA:
+        return f"its certificate is not trusted ({reason.verify_message}): set SSL_CERT_FILE to a file with its CA"
+    return str(reason) or type(reason).__name__
+
+
 if __name__ == "__main__":
     try:
         send(json.load(sys.stdin.buffer))
     except (OSError, HTTPException) as error:
-        sys.exit(str(error) or type(error).__name__)
+        sys.exit(_describe(error))

@@ -1,6 +1,7 @@
 import json
 import os
 import signal
+import ssl
 import sys
 import threading
 from collections.abc import Iterator
@@ -11,12 +12,16 @@ from pathlib import Path
 from socketserver import StreamRequestHandler, TCPServer
 
 import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives.hashes import SHA256
+from cryptography.hazmat.primitives.serialization import Encoding
 
 from kcli.client.admin import connect
 from kcli.client.connection import target
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, GroupLag, PartitionLag
 from kcli.client.model.results import require
+from kcli.cluster import certificate_authority
 from kcli.errors import ConfigurationError, Unreachable
 from kcli.monitor import alert_delivery, alerting
 from kcli.monitor.alert_delivery import AlertReceiver
@@ -178,14 +183,17 @@ def test_alert_command_receives_alerts_on_standard_input(tmp_path: Path) -> None
     ]
 
 
-def test_failed_alert_delivery_is_retried(tmp_path: Path) -> None:
+def test_failed_alert_delivery_is_retried(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     flag, out = tmp_path / "ready", tmp_path / "alerts"
     command = python(f"import sys; open({str(flag)!r}); open({str(out)!r}, 'a').write(sys.stdin.read())")
     alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, None, command), "here")
     alerts.update(state_after(tmp_path, LATE, LATE), None)
     assert "The command: FileNotFoundError" in deliver(alerts)
+    assert "An alert could not be delivered. The command: FileNotFoundError" in capsys.readouterr().err
+    assert deliver(alerts)
     flag.touch()
     assert [deliver(alerts), deliver(alerts)] == [None, None]
+    assert capsys.readouterr().err == "The command accepts alerts again.\n"
     assert len(out.read_text().splitlines()) == 1
 
 
@@ -287,9 +295,14 @@ class WebhookHandler(BaseHTTPRequestHandler):
 
 
 @contextmanager
-def webhook() -> Iterator[ThreadingHTTPServer]:
+def webhook(keystore: Path | None = None) -> Iterator[ThreadingHTTPServer]:
     with ThreadingHTTPServer(("127.0.0.1", 0), WebhookHandler) as server:
-        server.taken, server.ended, server.url = [], threading.Event(), f"http://127.0.0.1:{server.server_port}"
+        server.taken, server.ended = [], threading.Event()
+        server.url = f"{'https' if keystore else 'http'}://127.0.0.1:{server.server_port}"
+        if keystore:
+            context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+            context.load_cert_chain(keystore)
+            server.socket = context.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         try:
             yield server
@@ -307,6 +320,30 @@ def test_a_webhook_gets_alerts_and_redirects_are_not_followed(tmp_path: Path) ->
             assert (failure or "") in (deliver(alerts) or "")
             assert bool(alerts.error) == bool(failure)
         assert [alert["text"] for alert in server.taken] == ["g is 90 records behind"]
+
+
+def plain_authority() -> certificate_authority.Authority:
+    """A CA as `openssl req -x509` makes it: without the extension keyUsage."""
+    authority = certificate_authority.create("company")
+    complete = x509.load_pem_x509_certificate(authority.certificate.encode())
+    validity = complete.not_valid_before_utc, complete.not_valid_after_utc
+    extensions = [extension for extension in complete.extensions if not isinstance(extension.value, x509.KeyUsage)]
+    builder = x509.CertificateBuilder(
+        complete.issuer, complete.subject, complete.public_key(), 1, *validity, extensions
+    )
+    return authority._replace(certificate=builder.sign(authority.key, SHA256()).public_bytes(Encoding.PEM).decode())
+
+
+def test_a_webhook_with_a_company_ca_gets_alerts_once_that_is_trusted(tmp_path, monkeypatch):
+    authority = plain_authority()
+    (tmp_path / "ca.pem").write_text(authority.certificate)
+    (tmp_path / "hook.pem").write_text(certificate_authority.issue(authority, "hooks", ["127.0.0.1"]))
+    with webhook(tmp_path / "hook.pem") as server:
+        alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, f"{server.url}/take"), "here")
+        alerts.update(state_after(tmp_path, LATE, LATE), None)
+        assert "set SSL_CERT_FILE to a file with its CA" in deliver(alerts)
+        monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
+        assert (deliver(alerts), len(server.taken)) == (None, 1)
 
 
 class MailHandler(StreamRequestHandler):
