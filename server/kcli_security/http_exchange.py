@@ -5,6 +5,7 @@ Here the connection, the TLS handshake, the request and the complete response sh
 """
 
 import io
+import re
 import socket
 import ssl
 import time
@@ -16,6 +17,7 @@ from urllib.error import HTTPError, URLError
 from urllib.request import HTTPHandler, HTTPSHandler, ProxyHandler, Request, build_opener
 
 from kcli_security import host_addresses
+from kcli_security.tls import client_context
 
 MAX_BODY_BYTES = 1 << 20
 Connect = Callable[[tuple[str, int], float], socket.socket]  # gets an address, and a timeout in seconds
@@ -28,6 +30,7 @@ class RequestFailed(Exception):
 class Response(NamedTuple):
     status: int
     body: bytes
+    retry_after_s: int | None = None  # how long a busy server asks its client to wait
 
 
 def send_request(
@@ -57,7 +60,7 @@ def send_request(
                 result = Response(response.status, response.read(max_bytes + 1))
         except HTTPError as error:
             with error:
-                result = Response(error.code, error.read(max_bytes + 1))
+                result = Response(error.code, error.read(max_bytes + 1), _retry_after_s(error))
     except (OSError, HTTPException, ValueError) as error:  # ValueError: the URL is invalid
         reason = error.reason if isinstance(error, URLError) else error
         if isinstance(reason, TimeoutError):
@@ -66,6 +69,11 @@ def send_request(
     if len(result.body) > max_bytes:
         raise RequestFailed(f"its response has more than {max_bytes >> 20} MiB")
     return result
+
+
+def _retry_after_s(response: HTTPError) -> int | None:
+    seconds = response.headers.get("Retry-After", "").strip()
+    return int(seconds) if re.fullmatch(r"[0-9]{1,9}", seconds) else None
 
 
 class _NamedProxy(ProxyHandler):
@@ -95,7 +103,7 @@ class _TlsHandler(HTTPSHandler):
         self._tls = tls
 
     def https_open(self, request: Request) -> Any:
-        return self.do_open(self._connection, request, context=self._tls or ssl.create_default_context())
+        return self.do_open(self._connection, request, context=self._tls or client_context({}))
 
 
 def _connection(connection_class: Any, deadline: float, connect: Connect, *args: Any, **kwargs: Any) -> Any:

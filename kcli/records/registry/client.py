@@ -29,11 +29,17 @@ MAX_RESPONSE_BYTES = 64 << 20
 MAX_MESSAGE_CHARACTERS = 2_000
 FORBIDDEN = 403
 TOO_LARGE = 413
-# HTTP statuses after which a request is retried.
 BUSY = frozenset({408, 429, 502, 503, 504})
-# HTTP statuses after which the next instance is tried, as in RestService of Confluent's client.
+# HTTP statuses after which the next instance is tried, and then the request is repeated, as in Confluent's client.
 INSTANCE_FAILED = BUSY | {500}
-RETRY_PAUSES_S = (0.2, 1.0)
+RETRY_PAUSES_S = (0.2, 1.0)  # unless the registry says how long to wait
+MAX_RETRY_AFTER_S = 20  # for one request in all, like retries.max.wait.ms of Confluent's client
+HEADERS = {
+    "Accept": f"{MEDIA_TYPE}, application/json",
+    "Content-Type": MEDIA_TYPE,
+    # Without this header, Confluent Cloud omits newer fields, such as a schema's GUID.
+    "Confluent-Accept-Unknown-Properties": "true",
+}
 SUBJECT_NOT_FOUND = 40401
 SCHEMA_NOT_FOUND = 40403
 CONFIG_NOT_FOUND = 40408
@@ -56,8 +62,12 @@ class RegistryClient:
     """
 
     def __init__(
-        self, configs: Mapping[str, str], approve_change: Callable[[RegistryIdentity], None] = lambda identity: None
+        self,
+        configs: Mapping[str, str],
+        approve_change: Callable[[RegistryIdentity], None] = lambda identity: None,
+        sleep: Callable[[float], None] = time.sleep,
     ) -> None:
+        self._sleep = sleep
         self._connection = RegistryConnection(configs)
         self._through_proxy = ""  # for messages about the last response
         self._approve_change = approve_change
@@ -78,7 +88,7 @@ class RegistryClient:
         if schema.references and subject and not names_subject:
             # Older registries do not say in which context they have found the id.
             with suppress(RegistryError, _UnknownPath):
-                for name, _ in self.subjects_of_id(schema_id, subject)[:1]:
+                for name, _ in self._read(_subject_versions, "GET", f"{path}/versions", subject=subject)[:1]:
                     return schema._replace(context=context_of(name))
         return schema
 
@@ -103,15 +113,15 @@ class RegistryClient:
         return self._read(_schema_version, "GET", path, deleted=deleted)
 
     def subjects(self, *, deleted: bool = False) -> list[str]:
-        return self._read(_texts, "GET", "/subjects", deleted=deleted)
+        return self._read_pages(_texts, "/subjects", deleted=deleted)
 
     def versions(self, subject: str, *, deleted: bool = False) -> list[int]:
-        return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions", deleted=deleted)
+        return self._read_pages(_numbers, f"/subjects/{_segment(subject)}/versions", deleted=deleted)
 
     def subjects_of_id(self, schema_id: int, subject: str = "") -> list[tuple[str, int]]:
         """Return the (subject, version) pairs that use a schema id. `subject` selects the registry context."""
         path = f"/schemas/ids/{schema_id}/versions"
-        return self._read(_subject_versions, "GET", path, subject=subject)
+        return self._read_pages(_subject_versions, path, subject=subject)
 
     def subjects_using(self, schema_id: int | str, context: str) -> set[str]:
         places = [(context, schema_id)] if isinstance(schema_id, int) else self.ids_of_guid(schema_id)
@@ -119,12 +129,12 @@ class RegistryClient:
         for context_of_id, number in places:
             path = f"/schemas/ids/{number}/versions"
             scope = "" if context_of_id == DEFAULT_CONTEXT else qualified(context_of_id, "")
-            names.update(name for name, _ in self._read(_subject_versions, "GET", path, subject=scope, deleted=True))
+            names.update(name for name, _ in self._read_pages(_subject_versions, path, subject=scope, deleted=True))
         return names
 
     def referring_ids(self, subject: str, version: int) -> list[int]:
         """Return the ids of the schemas that reference the given version of `subject`."""
-        return self._read(_numbers, "GET", f"/subjects/{_segment(subject)}/versions/{version}/referencedby")
+        return self._read_pages(_numbers, f"/subjects/{_segment(subject)}/versions/{version}/referencedby")
 
     def register(self, subject: str, schema: Schema, *, normalize: bool = False) -> int:
         """Add a version, unless the subject has this schema already. Returns the id of the schema."""
@@ -210,11 +220,7 @@ class RegistryClient:
         }
         target = f"{path}?{urlencode(parameters, errors='surrogateescape')}" if parameters else path
         data = None if body is None else json.dumps(body).encode()
-        response = self._exchange(method, target, data)
-        for pause_s in RETRY_PAUSES_S:
-            if response.status in BUSY:
-                time.sleep(pause_s)
-                response = self._exchange(method, target, data)
+        response = self._exchange_with_retries(method, target, data)
         if not 200 <= response.status < 300:
             raise self._rejection(response)
         try:
@@ -231,13 +237,27 @@ class RegistryClient:
         return ids[0][0] if ids else DEFAULT_CONTEXT
 
     def _read(
-        self, parse: Callable[[Any], Value], method: str, path: str, body: object = None, **query: str | bool
+        self, parse: Callable[[Any], Value], method: str, path: str, body: object = None, **query: str | int | bool
     ) -> Value:
         content = self.request(method, path, body, **query)
         try:
             return parse(content)
         except (KeyError, TypeError, ValueError) as error:
             raise self._not_a_registry(f"its response to {method} {path} has unexpected fields") from error
+
+    def _read_pages(self, parse: Callable[[Any], list[Value]], path: str, **query: str | bool) -> list[Value]:
+        """Read a whole list. A registry that limits its responses does not say that more entries follow.
+
+        So the list ends with the first page that has nothing new. That also suits registries that ignore `offset`.
+        """
+        entries: dict[Value, None] = {}
+        offset = 0
+        page = self._read(parse, "GET", path, None, **query)
+        while any(entry not in entries for entry in page):
+            entries.update(dict.fromkeys(page))
+            offset += len(page)
+            page = self._read(parse, "GET", path, None, **query, offset=offset)
+        return list(entries)
 
     def _config(self, kind: str, field: str, subject: str | None) -> str:
         try:
@@ -248,14 +268,31 @@ class RegistryClient:
                 raise
         return self._config(kind, field, None)
 
+    def _exchange_with_retries(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
+        own_pauses_s = list(RETRY_PAUSES_S)
+        waited_s = 0
+        while True:
+            response = self._exchange(method, target, data)
+            if response.status not in INSTANCE_FAILED:
+                return response
+            if response.retry_after_s:
+                waited_s += response.retry_after_s
+                if waited_s > MAX_RETRY_AFTER_S:
+                    return response
+                with Wait(f"the rate limit of the schema registry at {self.url}"):
+                    self._sleep(response.retry_after_s)
+            elif own_pauses_s:
+                self._sleep(own_pauses_s.pop(0))
+            else:
+                return response
+
     def _exchange(self, method: str, target: str, data: bytes | None) -> http_exchange.Response:
         """Send a request to each registry instance until one works; if none does, return the last response received."""
         auth_headers = self._connection.headers()
         problems = []
         response = None
         for url in sorted(self._connection.urls, key=lambda url: url != self.url):
-            headers = {"Accept": f"{MEDIA_TYPE}, application/json", "Content-Type": MEDIA_TYPE}
-            request = Request(url + target, data, headers, method=method)
+            request = Request(url + target, data, HEADERS, method=method)
             for name, value in auth_headers.items():
                 request.add_unredirected_header(name, value)  # a redirect may lead to another host
             tls_context = self._tls_context if url.startswith("https:") else None
@@ -300,7 +337,8 @@ class RegistryClient:
             return RegistryError(status, code, rejected[:MAX_MESSAGE_CHARACTERS], advice)
         if status in BUSY:
             return RegistryUnreachable(
-                f"The schema registry at {self.url} is not available{self._through_proxy}: HTTP status {status}"
+                f"The schema registry at {self.url} is not available{self._through_proxy}: HTTP status {status}",
+                f"It asks to try again in {response.retry_after_s} s." if response.retry_after_s else None,
             )
         if status == TOO_LARGE and not message:
             rejected = f"The schema is too large for the schema registry at {self.url}: HTTP status {status}"

@@ -21,13 +21,17 @@ STRING = (200, {"schema": '"string"'})
 
 @contextmanager
 def serving(*responses):
-    """Run an HTTP server that returns these (status, body, *headers) in turn. Yields its URL and its requests."""
+    """Run an HTTP server that returns these (status, body, *headers) in turn. Yields its URL and its requests.
+
+    A response can also be a function of the request's headers.
+    """
     requests, remaining = [], list(responses)
 
     class Handler(BaseHTTPRequestHandler):
         def do_GET(self):
             requests.append((self.path, self.headers.get("Authorization")))
-            status, body, *headers = remaining.pop(0)
+            response = remaining.pop(0)
+            status, body, *headers = response(self.headers) if callable(response) else response
             self.send_response(status)
             for header in headers:
                 self.send_header(*header)
@@ -125,6 +129,59 @@ def test_next_registry_instance_is_tried_after_a_retriable_http_status(status):
     with serving((status, b"")) as (failing, _), serving(STRING, STRING) as (url, _):
         client = RegistryClient({URL: f"{failing},{url}"})
         assert [client.schema_by_id(1).text, client.schema_by_id(2).text] == ['"string"'] * 2
+
+
+def busy(seconds):
+    return 429, {"error_code": 42901, "message": "Too many requests"}, ("Retry-After", str(seconds))
+
+
+@pytest.mark.parametrize(
+    ("responses", "pauses_s"),
+    [
+        ([busy(5)] * 4, [5, 5, 5, 5]),
+        ([(503, b""), busy(1), (500, b"")], [0.2, 1, 1.0]),
+        ([busy(0), busy("soon")], [0.2, 1.0]),
+    ],
+)
+def test_a_request_waits_as_long_as_a_busy_registry_asks(responses, pauses_s):
+    slept_s = []
+    with serving(*responses, STRING) as (url, _):
+        assert RegistryClient({URL: url}, sleep=slept_s.append).schema_by_id(1).text == '"string"'
+    assert slept_s == pauses_s
+
+
+def test_a_request_waits_at_most_20_seconds_in_all():
+    slept_s = []
+    with serving(busy(15), busy(6)) as (url, _), pytest.raises(RegistryUnreachable, match="HTTP status 429") as error:
+        RegistryClient({URL: url}, sleep=slept_s.append).schema_by_id(1)
+    assert (slept_s, error.value.advice) == ([15], "It asks to try again in 6 s.")
+
+
+def test_all_pages_of_a_list_are_read():
+    with serving((200, ["a", "b"]), (200, ["b", "c"]), (200, ["d"]), (200, [])) as (url, requests):
+        assert RegistryClient({URL: url}).subjects(deleted=True) == ["a", "b", "c", "d"]
+    assert [path.removeprefix("/subjects?deleted=true") for path, _ in requests] == [
+        "",
+        "&offset=2",
+        "&offset=4",
+        "&offset=5",
+    ]
+
+
+def test_a_list_ends_if_the_registry_ignores_the_offset():
+    with serving((200, [1, 2]), (200, [1, 2])) as (url, _):
+        assert RegistryClient({URL: url}).versions("orders-value") == [1, 2]
+
+
+def test_confluent_cloud_is_asked_for_the_guid():
+    with serving(cloud_schema) as (url, _):
+        assert RegistryClient({URL: url}).version("orders-value").guid == "8cbd2ba0"
+
+
+def cloud_schema(headers):
+    """Confluent Cloud omits its newer fields for clients that might reject them."""
+    newer = {"guid": "8cbd2ba0"} if headers["Confluent-Accept-Unknown-Properties"] == "true" else {}
+    return 200, {"subject": "orders-value", "version": 1, "id": 1, "schema": '"string"', **newer}
 
 
 def test_an_unavailable_registry_is_reported_with_the_proxy_of_the_environment(monkeypatch):
