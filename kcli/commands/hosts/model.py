@@ -119,6 +119,13 @@ class NodeProcess(NamedTuple):
     start_digest: str
 
 
+class OtherPython(NamedTuple):
+    """The Python for which an installed program is compiled, if the host now prefers another one."""
+
+    command: str  # such as python3.11
+    path: str | None  # None: it is no longer installed
+
+
 class HostState(NamedTuple):
     """The state of a host.
 
@@ -128,6 +135,7 @@ class HostState(NamedTuple):
     files               path -> text; None: there is no such file
     modes               path -> permissions, as for chmod
     programs            the installed versions of the server
+    other_pythons       program -> its Python, unless that is `interpreter`
     java                whether Java is installed
     has_user            whether the user who runs the nodes exists
     former_home         the cluster's `directory` when its nodes last started; None: they have never started
@@ -149,6 +157,7 @@ class HostState(NamedTuple):
     files: Mapping[str, str | None]
     modes: Mapping[str, int]
     programs: Collection[str]
+    other_pythons: Mapping[str, OtherPython]
     java: bool
     has_user: bool
     directories: Mapping[str, DataDirectory]
@@ -162,6 +171,13 @@ class HostState(NamedTuple):
     def uses_systemd(self) -> bool:
         """Whether the nodes are a systemd service."""
         return self.systemd and self.root
+
+    def interpreter_for(self, program: str) -> str:
+        """Return the Python that runs a program. One that is installed keeps the Python that it is compiled for."""
+        python = self.other_pythons.get(program)
+        if python is None:
+            return self.interpreter
+        return python.path or python.command
 
 
 class HostFindings(NamedTuple):

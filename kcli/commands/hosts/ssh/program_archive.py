@@ -99,6 +99,7 @@ def programs_for(platforms: Iterator[str] | Sequence[str]) -> dict[str, Program]
         with open(path, "rb") as file:
             digest.update(f"{name}\n".encode() + hashlib.file_digest(file, "sha256").digest())
     needed = _needed_packages()
+    digest.update(f"{sys.implementation.cache_tag}\n".encode())
     digest.update("".join(f"{package.name} {package.version}\n" for package in needed).encode())
     programs = {}
     for platform in {*platforms}:
@@ -125,11 +126,12 @@ def _download(packages: Sequence[metadata.Distribution], platform: str, director
     result = subprocess.run([*pip, *options, *versions], capture_output=True, text=True, stdin=subprocess.DEVNULL)
     if result.returncode:
         lines = result.stderr.strip().splitlines()
-        reason = next((line for line in lines if line.startswith("ERROR:")), lines[-1] if lines else "no message")
+        reason = lines[-1] if lines else "no message"  # earlier errors only list the versions that pip has ignored
         raise Failure(
             f"pip finds no packages for {platform}: {reason.removeprefix('ERROR: ')}",
-            "This machine needs pip and a package index. Alternatively, run kcli hosts on a machine with the same "
-            "platform as the hosts.",
+            "This machine needs pip and a package index. If a package has no wheel for the hosts' Python yet, install "
+            f"python3.{host_packages.OLDEST_PYTHON_MINOR} there. Alternatively, run kcli hosts on a machine with the "
+            "same platform as the hosts.",
         )
     for name in os.listdir(directory):
         if name.endswith(".whl"):

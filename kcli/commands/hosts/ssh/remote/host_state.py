@@ -1,9 +1,11 @@
 """The state of this host: its system, disks, files and running nodes."""
 
 import getpass
+import glob
 import os
 import platform
 import pwd
+import re
 import shutil
 import socket
 import sys
@@ -31,6 +33,7 @@ def describe(request: Request) -> Response:
     """
     home = request["home"]
     programs = os.path.join(home, "program")
+    program_names = sorted(os.listdir(programs)) if os.path.isdir(programs) else []
     previous = former_home(request["cluster"])
     lists = [
         read_text(os.path.join(directory, request["formatted"])) or "" for directory in (home, previous) if directory
@@ -48,7 +51,8 @@ def describe(request: Request) -> Response:
         "free_bytes": shutil.disk_usage(_nearest_existing(home)).free,
         "files": {path: read_text(path) for path in request["files"]},
         "modes": {path: os.stat(path).st_mode & 0o777 for path in request["files"] if os.path.exists(path)},
-        "programs": sorted(os.listdir(programs)) if os.path.isdir(programs) else [],
+        "programs": program_names,
+        "other_pythons": _other_pythons(programs, program_names),
         "java": shutil.which("java") is not None or "JAVA_HOME" in os.environ,
         "directories": {path: _describe_directory(path) for path in request["directories"]},
         "former_home": previous,
@@ -63,9 +67,21 @@ def describe(request: Request) -> Response:
 
 
 def own_platform() -> str:
-    """Return this host's platform tag for compiled packages, such as cpython-311-linux-x86_64-glibc-2.36."""
+    """Return this host's platform tag for compiled packages, such as cpython-314-linux-x86_64-glibc-2.36."""
     libc, version = platform.libc_ver()
     return f"{sys.implementation.cache_tag}-{sysconfig.get_platform()}-{libc or 'musl'}-{version or '1.2'}"
+
+
+def _other_pythons(programs: str, names: list[str]) -> dict[str, tuple[str, str | None]]:
+    """Find the programs whose packages are compiled for another Python than this one, and look for that Python."""
+    pythons = {}
+    for name in names:
+        modules = glob.glob("*/*.cpython-3*.so", root_dir=os.path.join(programs, name))
+        match = re.search(r"\.cpython-3(\d+)", " ".join(modules))
+        if match and int(match[1]) != sys.version_info.minor:
+            command = f"python3.{match[1]}"
+            pythons[name] = (command, shutil.which(command))
+    return pythons
 
 
 def _user_exists(user: str) -> bool:
