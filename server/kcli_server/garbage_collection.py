@@ -28,6 +28,8 @@ class GarbageCollection:
         gc.callbacks.append(self._on_collection)
 
     def _on_collection(self, phase: str, details: dict[str, Any]) -> None:
+        # Python 3.14.0 to 3.14.4 never report generation 2, so there a large heap is not frozen again. Their
+        # incremental collector keeps the pauses short anyway.
         if phase == "start" or (self._is_full and details["generation"] < 2):
             return
         blocks = sys.getallocatedblocks()
