@@ -34,10 +34,9 @@ class Ranking(NamedTuple):
     close_runner_up: int | None
 
 
-def reaches(stats: RunStats, throughput: float, linger_ms: int) -> bool:
-    """Whether a run has kept up with its target. However fast it is, its last batch lingers and takes a round trip."""
-    sending_ms = stats.elapsed_ms - linger_ms - min(stats.latencies.counts, default=0) / 1000
-    return 1000 * stats.records >= REACHED_SHARE * throughput * sending_ms
+def reaches(stats: RunStats, throughput: float) -> bool:
+    """Whether a run has kept up with its target. Its time includes the wait for its backlog, as in the table."""
+    return per_second(stats.records, stats.elapsed_ms) >= REACHED_SHARE * throughput
 
 
 def rank(runs: Mapping[int, RunStats], *, is_paced: bool) -> Ranking | None:

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from kcli.commands.perf.plan import UNCERTAIN, ComparedMeasure
-from kcli.commands.perf.ranking import CLOSE_SHARE, Combination, Ranking
+from kcli.commands.perf.ranking import CLOSE_SHARE, REACHED_SHARE, Combination, Ranking
 from kcli.perf.latency_kinds import main_latency
 from kcli.perf.render import decimal
 from kcli.perf.render_summary import duration
@@ -16,6 +16,11 @@ from kcli.text.wrapping import wrap_sentence
 WIDTH, HEIGHT = 60, 12
 TIME_STEPS = 4  # the labels on the axis of time, after the zero
 BLOCKS = " ▁▂▃▄▅▆▇█"
+MISSED_MARK = "*"
+MISSED_NOTE = (
+    f"{MISSED_MARK} Below {REACHED_SHARE:.0%} of --throughput, so this row cannot be the best. A run includes the wait "
+    "for its last acknowledgements, which matters less with a longer --duration."
+)
 
 
 def table(rows: Sequence[Sequence[str]], headings: Sequence[str]) -> str:
@@ -72,6 +77,10 @@ def _comparison_tables(
     return text
 
 
+def has_missed_throughput(row: Mapping[str, Any]) -> bool:
+    return row.get("reached_throughput") is False
+
+
 def sweep(rows: Sequence[Mapping[str, Any]], *, has_lingers: bool = False) -> str:
     """The table of `kcli perf sweep`, in the order of the runs."""
     body = [
@@ -80,7 +89,7 @@ def sweep(rows: Sequence[Mapping[str, Any]], *, has_lingers: bool = False) -> st
             row["acks"],
             config_with_unit("batch.size", str(row["batch_size"])) if is_on_terminal() else f"{row['batch_size']:,}",
             *([str(row["linger_ms"])] if has_lingers else []),
-            number(row["records_per_s"]),
+            (MISSED_MARK if has_missed_throughput(row) else "") + number(row["records_per_s"]),
             number(row["mb_per_s"]),
             *(number(row[main_latency("perf sweep", row).field][name]) for name in ("avg", "p50", "p99", "max")),
             number(row["stored_bytes_per_record"]),

@@ -60,8 +60,17 @@ def test_only_a_runner_up_within_ten_percent_is_named(records, runner_up):
 
 
 def test_a_paced_sweep_chooses_the_lowest_p99_among_the_rows_that_reach_the_throughput():
-    result = report(result_of(1000, 30), result_of(945, 20), result_of(900, 5), throughput=500)
+    result = report(result_of(1000, 30), result_of(950, 20), result_of(949, 5), throughput=500)
     assert result.data["best"] == {"index": 1, "configs": COMBINATIONS[1].configs, "close_runner_up": None}
+
+
+def test_a_row_that_misses_the_throughput_is_marked_however_long_it_lingers():
+    result = report(result_of(1000, 30), result_of(945, 20), throughput=500)
+    lines = result.text.splitlines()
+    assert [line.split()[4] for line in lines[1:3]] == ["500.00", "*472.50"]
+    assert lines[4].startswith("* Below 95% of --throughput, so this row cannot be the best.")
+    assert [row["reached_throughput"] for row in result.data["runs"]] == [True, False]
+    assert result.data["best"]["index"] == 0
 
 
 def test_no_row_is_the_best_if_none_reaches_the_throughput():
