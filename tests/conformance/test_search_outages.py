@@ -74,6 +74,29 @@ def test_a_change_stops_before_the_record_and_resumes_there(cluster, kcli, sourc
     assert (kcli(line)[0], values(cluster, target)) == (0, MATCHES)
 
 
+@pytest.mark.parametrize("command", ["copy {} --to-topic {}", "dead-letters replay {}"])
+def test_a_change_that_stops_at_a_binary_key_resumes_with_the_key_format(cluster, kcli, target, command):
+    source = create_topic(cluster.bootstrap)
+    for key, value in ((b"a", b"first 42"), (b"\0\x7f" + bytes(14), b"no"), (b"b", b"later 42")):
+        produce(cluster.bootstrap, source, [value], key=key, headers={"__connect.errors.topic": target})
+    line = f"{command.format(source, target)} --grep 42"
+    with cluster.fault("SchemaRegistry", error=403):
+        code, _, messages = kcli(line)
+        assert (code, values(cluster, target), "add --key-format bytes" in messages) == (1, [b"first 42"], True)
+        assert kcli(f"{line} --key-format bytes")[0] == 0
+    assert values(cluster, target) == [b"first 42", b"later 42"]
+
+
+@pytest.mark.parametrize("command", ["copy {} --to-topic {}", "dead-letters replay {}"])
+@pytest.mark.parametrize("selection", ["--key-format long --key 255", "--key-format hex --key 00000000000000FF"])
+def test_a_change_selects_keys_in_their_format(cluster, kcli, target, command, selection):
+    source = create_topic(cluster.bootstrap)
+    for number in (7, 255):
+        headers = {"__connect.errors.topic": target}
+        produce(cluster.bootstrap, source, [b"%d" % number], key=number.to_bytes(8), headers=headers)
+    assert (kcli(f"{command.format(source, target)} {selection}")[0], values(cluster, target)) == (0, [b"255"])
+
+
 def test_a_replay_that_reaches_its_limit_before_the_record_succeeds(cluster, kcli, source):
     with cluster.fault("SchemaRegistry", error=500):
         assert kcli(f"dead-letters replay {source} --grep 42 --max 1")[0] == 0

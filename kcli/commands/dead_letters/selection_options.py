@@ -5,6 +5,7 @@ from typing import NamedTuple
 from kcli.commands.dead_letters import plan
 from kcli.commands.dead_letters.dead_letter_topic import Selection
 from kcli.errors import UsageError
+from kcli.records.consoles import format_options
 from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges import options as range_options
@@ -23,6 +24,7 @@ class SelectionOptions(NamedTuple):
     letter: tuple[str, ...]
     key: str | None
     key_regex: str | None
+    key_format: str
     grep: tuple[str, ...]
     ignore_case: bool
     header: tuple[str, ...]
@@ -44,7 +46,7 @@ def select_records(typed: SelectionOptions, decoder: RecordDecoder, *, changes: 
         raise UsageError("Specify one dead letter topic", advice)
     range_options.note_case_sensitive_filters(typed.key, typed.key_regex, typed.header, ignore_case=typed.ignore_case)
     conditions = record_filter(typed.key, typed.key_regex, typed.grep, typed.header, ignore_case=typed.ignore_case)
-    search = Search(conditions, decoder, is_strict=changes)
+    search = Search(format_options.with_binary_key(conditions, typed.key_format), decoder, is_strict=changes)
     return Selection(
         topic=topics[0],
         bounds=range_options.parse_bounds(typed.since, typed.until, changes=changes),

@@ -27,6 +27,8 @@ from kcli_security.tls import untrusted_advice
 MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 MAX_RESPONSE_BYTES = 64 << 20
 MAX_MESSAGE_CHARACTERS = 2_000
+MAX_LISTED_VERSIONS = 200_000
+ALL_CONTEXTS = ":*:"  # as a prefix of subjects
 FORBIDDEN = 403
 TOO_LARGE = 413
 BUSY = frozenset({408, 429, 502, 503, 504})
@@ -131,6 +133,22 @@ class RegistryClient:
             scope = "" if context_of_id == DEFAULT_CONTEXT else qualified(context_of_id, "")
             names.update(name for name, _ in self._read_pages(_subject_versions, path, subject=scope, deleted=True))
         return names
+
+    def schema_ids(self) -> set[int]:
+        # A registry without contexts takes the wildcard for the beginning of a name.
+        return self._ids_of_subjects(ALL_CONTEXTS) or self._ids_of_subjects("")
+
+    def _ids_of_subjects(self, prefix: str) -> set[int]:
+        """Request the pages of a list until one has nothing new, since some registries ignore the offset."""
+        versions = set[tuple[str, int, int]]()
+        offset = 0
+        while offset <= MAX_LISTED_VERSIONS:
+            page = self._read(_version_ids, "GET", "/schemas", subjectPrefix=prefix, deleted=True, offset=str(offset))
+            if versions.issuperset(page):
+                return {schema_id for _, _, schema_id in versions}
+            versions.update(page)
+            offset += len(page)
+        raise RegistryUnreachable(f"The schema registry at {self.url} has too many schemas to list them")
 
     def referring_ids(self, subject: str, version: int) -> list[int]:
         """Return the ids of the schemas that reference the given version of `subject`."""
@@ -389,6 +407,10 @@ def _schema_version(fields: Mapping[str, Any]) -> SchemaVersion:
 
 def _subject_versions(entries: Iterable[Mapping[str, Any]]) -> list[tuple[str, int]]:
     return [(str(entry["subject"]), int(entry["version"])) for entry in entries]
+
+
+def _version_ids(entries: Iterable[Mapping[str, Any]]) -> list[tuple[str, int, int]]:
+    return [(str(entry["subject"]), int(entry["version"]), int(entry["id"])) for entry in entries]
 
 
 def _incompatibilities(fields: Mapping[str, Any]) -> list[str]:

@@ -99,6 +99,9 @@ class SchemaDirectory:
     def subjects_using(self, schema_id: SchemaId, context: str) -> set[str]:
         return {subject for subject, _ in self.versions_of(schema_id, context)}
 
+    def schema_ids(self) -> set[int]:
+        return {schema_id for _, schema_id in self.schemas if isinstance(schema_id, int)}
+
     @property
     def count(self) -> int:
         """The number of different schemas."""
@@ -167,6 +170,9 @@ class DirectoryWithRegistry(SchemaDirectory):
             return super().subjects_using(schema_id, context)
         return self._registry.subjects_using(schema_id, context)
 
+    def schema_ids(self) -> set[int]:
+        return super().schema_ids() | self._registry.schema_ids()
+
     def version(self, subject: str, version: int | str = LATEST, *, deleted: bool = False) -> SchemaVersion:
         """Look up a numbered version in the directory first, and the latest version in the registry first."""
         sources = (super().version, self._registry.version)
@@ -185,6 +191,7 @@ class DirectoryReader:
         self.schema_by_id = directory.schema_by_id
         self.schema_by_guid = directory.schema_by_guid
         self.subjects_using = directory.subjects_using
+        self.schema_ids = directory.schema_ids
         self.version = directory.version
 
     def subjects(self, *, deleted: bool = False) -> list[str]:

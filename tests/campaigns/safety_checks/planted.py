@@ -1382,10 +1382,26 @@ RECORD_FORMATS = (
 
 READING = (
     GuardBug(
+        name="a-filter-passes-an-id-without-its-lookup",
+        file="kcli/records/search.py",
+        old="as error:\n            if self._is_strict:",
+        new="as error:\n            if False:",
+        harm="after many false schema IDs, a filtered copy or group moves past matches with a real one",
+        tests=("tests/unit/kcli/records/test_search.py",),
+    ),
+    GuardBug(
+        name="a-filter-takes-a-denied-key-for-binary",
+        file="kcli/records/search.py",
+        old="error.looks_binary and not self._is_strict",
+        new="error.looks_binary",
+        harm="a filtered copy or group moves past matches whose key schema is denied",
+        tests=("tests/unit/kcli/records/test_search.py",),
+    ),
+    GuardBug(
         name="a-filter-passes-a-hidden-schema",
         file="kcli/records/serialization/schema_cache.py",
-        old="else UnknownSchemaId(reason)",
-        new="else Undecodable(reason)",
+        old="UnknownSchemaId(reason) if",
+        new="Undecodable(reason) if",
         harm="a filtered copy or group moves past the matches whose schema the registry hides",
         tests=("tests/unit/kcli/records/test_search.py",),
     ),

@@ -11,6 +11,7 @@ class MemorySchemas:
 
     def __init__(self):
         self.versions, self.failure, self.requests = [], None, 0
+        self.has_list = True
 
     def add(self, subject, schema, schema_type=AVRO, references=()):
         """Add a new version of a subject; `schema` is its text or its JSON value."""
@@ -31,6 +32,12 @@ class MemorySchemas:
         if self.failure:
             raise self.failure
         return {entry.subject for entry in self.versions if schema_id in (entry.id, entry.guid)}
+
+    def schema_ids(self):
+        self.requests += 1
+        if self.failure or not self.has_list:
+            raise self.failure or RegistryError(404, 404, "Not found")
+        return {entry.id for entry in self.versions}
 
     def version(self, subject, version=LATEST, *, deleted=False):
         return self._last(lambda entry: entry.subject == subject and str(version) in (LATEST, str(entry.version)))

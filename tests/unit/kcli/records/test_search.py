@@ -99,30 +99,44 @@ def test_a_decoder_knows_whether_it_has_lacked_a_schema(schemas, failure, key, l
     assert (decoder.key(key), decoder.lacks_schemas) == (None, lacks_schemas)
 
 
-@pytest.mark.parametrize("unknown_id_status", [403, 404])
-def test_a_binary_key_that_begins_like_a_schema_id_ends_no_search(schemas, unknown_id_status):
+@pytest.mark.parametrize(("unknown_id_status", "is_strict"), [(403, False), (404, True)])
+def test_a_binary_key_that_begins_like_a_schema_id_ends_no_search(schemas, unknown_id_status, is_strict):
     decoder = RecordDecoder(lambda: schemas)
-    search = Search(record_filter(texts=["42"]), decoder, is_strict=True)
+    search = Search(record_filter(texts=["42"]), decoder, is_strict=is_strict)
     run(search, AVRO_42)
     schemas.failure = RegistryError(unknown_id_status, unknown_id_status, "No")
-    assert run(search, b"7", AVRO_42, key=UUID_LIKE_A_FRAME) == ([1], 2, None)
+    assert (run(search, b"7", AVRO_42, key=UUID_LIKE_A_FRAME), search.failure) == (([1], 2, None), None)
     (problem,) = decoder.problems()
     assert "key" in problem
 
 
 @pytest.mark.parametrize("conditions", [{"texts": ["42"]}, {"key": "42"}])
-@pytest.mark.parametrize(
-    ("earlier_key", "its_topic", "ends"),
-    [(BINARY_KEY, "t", False), (BINARY_KEY, "other", True), (BINARY_KEY * 2, "t", True), (b"a text", "t", True)],
-)
-def test_a_denied_key_schema_ends_a_search_unless_its_topic_has_binary_keys(
-    schemas, conditions, earlier_key, its_topic, ends
-):
+@pytest.mark.parametrize("key", [KEY_WITH_ID_200000, UUID_LIKE_A_FRAME])
+def test_a_denied_key_schema_ends_a_strict_search_until_it_has_the_key_format(schemas, conditions, key):
     schemas.failure = DENIED
     search = Search(record_filter(**conditions), RecordDecoder(lambda: schemas), is_strict=True)
-    run(search, b"7", b"8", key=earlier_key, topic=its_topic)
-    _, _, undecided = run(search, b"7", key=KEY_WITH_ID_200000)
-    assert (undecided is not None) == ends
+    run(search, b"7", b"8", key=b"\xff" * len(key))
+    assert "--key-format bytes" in run(search, b"7", key=key)[2].advice
+    search = Search(record_filter(**conditions), RecordDecoder(lambda: schemas, Format("bytes")), is_strict=True)
+    assert run(search, b"7", key=key) == ([], 1, None)
+
+
+@pytest.mark.parametrize(
+    ("conditions", "has_list", "is_strict", "ends"),
+    [
+        ({"key": "42"}, False, True, True),
+        ({"key": "42"}, True, True, False),
+        ({"key": "42"}, False, False, False),
+        ({"headers": ["a=b"]}, False, True, False),
+    ],
+)
+def test_many_false_ids_end_only_a_strict_search_of_keys_without_the_list(
+    schemas, conditions, has_list, is_strict, ends
+):
+    schemas.has_list = has_list
+    search = Search(record_filter(**conditions), RecordDecoder(lambda: schemas), is_strict=is_strict)
+    *_, (_, _, undecided) = (run(search, b"7", key=(number << 24).to_bytes(8)) for number in range(1_000, 1_101))
+    assert (undecided is not None and "--key-format bytes" in undecided.advice, search.failure) == (ends, None)
 
 
 @pytest.mark.parametrize("schema_id", [7, 100_007])
@@ -141,7 +155,7 @@ def test_a_denied_common_id_ends_a_search_even_among_binary_keys(schemas, schema
 def test_only_a_denied_key_schema_gets_the_advice_to_name_the_key_format(schemas, failure, key, value, is_advised):
     schemas.failure = failure
     _, _, undecided = run(search_for_42(schemas), value, key=key)
-    assert ("--key-format hex" in undecided.advice) == is_advised
+    assert ("--key-format bytes" in undecided.advice) == is_advised
 
 
 def test_a_stray_binary_key_does_not_excuse_a_denied_key_schema(schemas):

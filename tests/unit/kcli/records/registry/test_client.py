@@ -240,3 +240,22 @@ def test_request_to_a_silent_registry_times_out():
         client = RegistryClient({URL: f"http://127.0.0.1:{silent.getsockname()[1]}", "http.read.timeout.ms": "20"})
         with pytest.raises(RegistryUnreachable, match=r"no complete response within 0\.02 s"):
             client.subjects()
+
+
+def page(*ids):
+    return 200, [{"subject": f"s{number}", "version": 1, "id": number} for number in ids]
+
+
+@pytest.mark.parametrize(
+    ("responses", "last_query"),
+    [
+        ([page(1, 2), page(7), page()], "subjectPrefix=%3A%2A%3A&deleted=true&offset=3"),
+        ([page(1, 2, 7), page(1, 2, 7)], "subjectPrefix=%3A%2A%3A&deleted=true&offset=3"),
+        ([page(), page(1, 2, 7), page()], "deleted=true&offset=3"),
+    ],
+    ids=["pages", "the offset is ignored", "no contexts"],
+)
+def test_the_list_of_ids_is_complete(responses, last_query):
+    with serving(*responses) as (url, requests):
+        assert RegistryClient({URL: url}).schema_ids() == {1, 2, 7}
+    assert requests[-1][0] == f"/schemas?{last_query}"

@@ -8,25 +8,19 @@ from kcli.client.pipeline.decoding import FetchedBatch
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.commands.cluster.clone.schema_copier import SchemaCopier
 from kcli.commands.copy.registries import SourceSchemas
+from kcli.errors import Failure
 from kcli.records.registry import RegistryError
 from kcli.records.serialization import KEY, framing
 from kcli.records.serialization.decoder import RecordDecoder
-from kcli.records.serialization.schema_cache import (
-    MAX_MISSING_BELOW,
-    MAX_OWN_VERSIONS,
-    MAX_UNKNOWN_SCHEMAS,
-    RETRY_AFTER_S,
-    SchemaUnavailable,
-    UnknownIds,
-    latest_ids,
-)
+from kcli.records.serialization.false_ids import LIST_LIFETIME_S, MAX_UNKNOWN_IDS, NEW_IDS, UnknownIds
+from kcli.records.serialization.formats import Format
 from kcli_protocol.records.batch import Record, header
 from kcli_protocol.records.build import build
 from tests.support.sample_data.memory_schemas import MemorySchemas
 
 DAY_MS = 86_400_000
-COUNT = 2 * MAX_UNKNOWN_SCHEMAS
-LIMITED_REQUESTS = MAX_UNKNOWN_SCHEMAS + 1  # the last is for the topic's subject
+COUNT = 2 * MAX_UNKNOWN_IDS
+LIMITED_REQUESTS = MAX_UNKNOWN_IDS + 1  # the last is for the list of IDs
 FALSE_KEYS = {
     "UUIDs": sorted(b"\0\x7f" + random.Random(number).randbytes(14) for number in range(COUNT)),
     "timestamps": [(1_790_000_000_000 + number * DAY_MS).to_bytes(8) for number in range(COUNT)],
@@ -64,12 +58,12 @@ def test_a_consumer_decodes_the_later_keys(schemas, records, text):
     decoder = RecordDecoder(lambda: schemas)
     *_, decoded = (decoder.key(record.key, (), "t") for record in records)
     assert (decoded.value, schemas.requests) == (text, LIMITED_REQUESTS + 1)
-    assert decoder.problems()[0] == "100 keys were not decoded: lookups were suspended after 100 unknown schema IDs."
+    assert not decoder.lacks_schemas
 
 
 def test_longs_that_look_like_small_ids_do_not_hide_later_keys_of_another_size(schemas):
     decoder = RecordDecoder(lambda: schemas)
-    for number in range(2, COUNT):
+    for number in range(1_000, 1_000 + COUNT):
         decoder.key((number << 24).to_bytes(8), (), "t")
     assert (decoder.key(AVRO_KEYS["a"], (), "t").value, schemas.requests) == ("a", LIMITED_REQUESTS + 1)
 
@@ -90,47 +84,70 @@ def test_a_clone_saves_the_schema_of_the_later_keys(schemas, records, tmp_path):
     assert (copier.count, len(notices)) == (1, 1)
 
 
-@pytest.mark.parametrize(("first_id", "last_false_id"), [(1, 60_000), (100_001, 120_000)])
-def test_random_numbers_cause_few_lookups_and_do_not_hide_an_id_after_deleted_ones(first_id, last_false_id):
-    real_id = first_id + MAX_MISSING_BELOW - 1
+@pytest.mark.parametrize("real_id", [1, 59_000, 100_001, 5_000_000])
+def test_the_list_finds_a_real_id_among_false_ones_whatever_the_gaps(real_id):
     schemas = MemorySchemas()
     schemas.versions = [schemas.add("shop.OrderKey", '"string"')._replace(id=real_id)]
-    false_ids = [*random.Random(1).sample(range(real_id + 1, last_false_id), 5_000), *range(first_id, real_id)]
     decoder = RecordDecoder(lambda: schemas)
-    for false_id in false_ids:
+    for false_id in random.Random(1).sample(range(max(real_id - 30_000, 2), real_id + 30_000), 5_000):
         decoder.key((false_id << 24).to_bytes(8), (), "t")
     assert decoder.key(framing.prefix(real_id) + b"\4ab", (), "t").value == "ab"
-    assert schemas.requests < 2 * MAX_UNKNOWN_SCHEMAS
+    assert schemas.requests < 2 * MAX_UNKNOWN_IDS
 
 
-def test_only_the_latest_versions_of_a_subject_are_requested(schemas):
-    for _ in range(MAX_OWN_VERSIONS):
-        schemas.add("t-key", '"string"')
-    assert (latest_ids(schemas, "t-key"), schemas.requests) == ({*range(2, MAX_OWN_VERSIONS + 2)}, MAX_OWN_VERSIONS)
-
-
-def test_a_long_run_learns_of_new_versions(schemas):
+@pytest.mark.parametrize(("listed_ids", "first_new_id"), [({7_000}, 7_001), (set(), 1), (set(), 100_001)])
+def test_a_schema_that_is_newer_than_the_list_is_found(listed_ids, first_new_id):
     now_s = 0
-    unknown_ids = UnknownIds(lambda subject: latest_ids(schemas, subject), lambda: now_s)
-    for schema_id in range(2, 2 + MAX_UNKNOWN_SCHEMAS):
-        unknown_ids.add("t", KEY, framing.Frame(schema_id, b""))
-    frame = framing.Frame(COUNT, b"")
-    assert unknown_ids.has_too_many_like("t", KEY, frame)
-    schemas.versions.append(schemas.versions[0]._replace(version=2, id=COUNT))
-    now_s = RETRY_AFTER_S
-    assert not unknown_ids.has_too_many_like("t", KEY, frame)
+    unknown_ids = UnknownIds(lambda: listed_ids, lambda: now_s)
+    far_frame = framing.Frame(first_new_id + 2 * NEW_IDS, b"")
+    for _ in range(MAX_UNKNOWN_IDS):
+        unknown_ids.add("t", KEY, far_frame)
+    assert not unknown_ids.may_exist("t", KEY, far_frame)
+    assert unknown_ids.may_exist("t", KEY, framing.Frame(first_new_id + NEW_IDS - 1, b""))
+    assert unknown_ids.may_exist("t", KEY, framing.Frame("a GUID", b"", b""))
+    now_s = LIST_LIFETIME_S
+    assert unknown_ids.may_exist("t", KEY, far_frame)
+    listed_ids.add(far_frame.schema_id)
+    for _ in range(MAX_UNKNOWN_IDS):
+        unknown_ids.add("t", KEY, far_frame)
+    assert unknown_ids.may_exist("t", KEY, far_frame)
 
 
-def test_a_failed_request_for_the_subject_is_an_outage_unless_it_is_denied(schemas):
-    def decode_after_false_ids(status):
-        schemas.failure = None
-        decoder = RecordDecoder(lambda: schemas)
-        *false_keys, last_key = FALSE_KEYS["timestamps"][: MAX_UNKNOWN_SCHEMAS + 1]
-        for key in false_keys:
-            decoder.key(key, (), "t")
-        schemas.failure = RegistryError(status, status, "No")
-        return decoder.decode(KEY, last_key, (), "t", is_shown=False)
+def test_a_registry_without_a_list_still_decodes_values_and_keys_of_another_shape(schemas):
+    schemas.has_list = False
+    decoder = RecordDecoder(lambda: schemas)
+    for key in FALSE_KEYS["UUIDs"]:
+        decoder.key(key, (), "t")
+    assert schemas.requests == LIMITED_REQUESTS
+    assert [decoder.key(key, (), "t").value for key in AVRO_KEYS.values()] == [*AVRO_KEYS]
+    assert (decoder.value(AVRO_KEYS["a"], (), "t").value, decoder.lacks_schemas) == ("a", False)
+    assert decoder.problems()[0] == "100 keys were not decoded: lookups were suspended after 100 unknown schema IDs."
 
-    assert decode_after_false_ids(403) is None
-    with pytest.raises(SchemaUnavailable):
-        decode_after_false_ids(500)
+
+def test_a_copy_that_keeps_the_ids_needs_no_list(schemas, records):
+    schemas.has_list = False
+    source = SourceSchemas(schemas, RecordDecoder(lambda: schemas), lambda warning: None)
+    assert [use for record in records for use, _ in source.named_by("t", record)] == [("t", "key", 1)]
+
+
+def test_a_copy_that_rewrites_ids_stops_without_a_list_until_it_has_the_key_format(schemas):
+    def uses(key_format):
+        decoder = RecordDecoder(lambda: schemas, key_format)
+        source = SourceSchemas(schemas, decoder, lambda warning: None, rewrites=True)
+        records = [Record(0, 0, key, value, ()) for key in FALSE_KEYS["UUIDs"] for value in (key, AVRO_KEYS["a"])]
+        return {use for record in records for use, _ in source.named_by("t", record)}
+
+    schemas.has_list = False
+    with pytest.raises(Failure) as raised:
+        uses(Format())
+    assert "--key-format bytes" in raised.value.advice
+    schemas.requests = 0
+    assert uses(Format("bytes")) == {("t", "value", 1)}
+    assert schemas.requests <= LIMITED_REQUESTS + 2
+
+
+def test_a_copy_names_the_key_format_if_the_id_of_a_key_is_denied(schemas):
+    schemas.failure = RegistryError(403, 403, "Forbidden")
+    source = SourceSchemas(schemas, RecordDecoder(lambda: schemas), lambda warning: None)
+    with pytest.raises(Failure, match="--key-format bytes"):
+        list(source.named_by("t", Record(0, 0, FALSE_KEYS["UUIDs"][0], None, ())))
