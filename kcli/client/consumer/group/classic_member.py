@@ -322,6 +322,12 @@ class ClassicMember:
         self._request_pending = False
         if error:
             return self._on_error(now_ms, error)
+        return self._restore_positions(now_ms, offsets, epochs)
+
+    def _restore_positions(
+        self, now_ms: float, offsets: Mapping[TopicPartition, int], epochs: Mapping[TopicPartition, int]
+    ) -> list[Effect]:
+        """Start to read the newly assigned partitions at their committed offsets."""
         if self.phase is not Phase.RESTORING:  # the next rebalance has already begun
             return self.on_time(now_ms)
         self.phase = Phase.STABLE

@@ -87,16 +87,9 @@ class ConsumerProtocolMember(ClassicMember):
             self._commit_deadline_ms = now_ms + self._configs.session_ms
         return self.on_time(now_ms)
 
-    def on_committed_offsets(
-        self,
-        now_ms: float,
-        error: int,
-        offsets: Mapping[TopicPartition, int],
-        epochs: Mapping[TopicPartition, int] = {},
+    def _restore_positions(
+        self, now_ms: float, offsets: Mapping[TopicPartition, int], epochs: Mapping[TopicPartition, int]
     ) -> list[Effect]:
-        self._request_pending = False
-        if error:
-            return self._on_error(now_ms, error)
         added = frozenset(offsets) & self._target - self.assigned  # the target may have changed since
         self._next_step_ms = now_ms
         if not added or self.phase is not Phase.STABLE:

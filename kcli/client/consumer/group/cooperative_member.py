@@ -59,16 +59,9 @@ class CooperativeMember(ClassicMember):
             self.phase = Phase.RESTORING
         return self.on_time(now_ms)
 
-    def on_committed_offsets(
-        self,
-        now_ms: float,
-        error: int,
-        offsets: Mapping[TopicPartition, int],
-        epochs: Mapping[TopicPartition, int] = {},
+    def _restore_positions(
+        self, now_ms: float, offsets: Mapping[TopicPartition, int], epochs: Mapping[TopicPartition, int]
     ) -> list[Effect]:
-        self._request_pending = False
-        if error:
-            return self._on_error(now_ms, error)
         if self.phase is not Phase.RESTORING:  # the next rebalance has already begun
             return self.on_time(now_ms)
         added = self._new_assignment - self.assigned
