@@ -35,13 +35,14 @@ def test_action_has_a_dry_run_if_and_only_if_it_changes_the_cluster(name, word):
 
 
 @pytest.mark.parametrize(("name", "word"), ACTION_WORDS)
-def test_action_rejects_each_option_that_it_neither_takes_nor_ignores(name, word):
+def test_action_rejects_each_option_that_it_does_not_take(name, word):
     command = CONTEXTS[name].command
     example = help_page.action_page(CONTEXTS[name], word).examples[0].command.removeprefix("kcli ")
+    example = f"{example} ".replace(f" --{word} ", f" {word} ", 1)  # Kafka's syntax accepts more
     foreign = [
         f"--{option.name}{'=1' if option.placeholder else ''}"
         for option in help_page.help_page(CONTEXTS[name]).options
-        if not command.takes_option(word, option.name) and option.name not in command.actions[word].ignored
+        if not command.takes_option(word, option.name) and option.name != "yes"
     ]
     assert parse(example).command is command
     assert [option for option in foreign if parse(f"{example} {option}").command] == []
@@ -56,8 +57,12 @@ def test_help_of_an_action_mentions_no_other_action_nor_its_options(name, word):
     assert {option for option in mentioned if not command.takes_option(word, option)} == set()
 
 
-def test_options_that_a_release_ignores_stay_accepted():
+def test_only_kafkas_syntax_accepts_options_without_effect():
     assert parse("consumer-groups --list --all-groups --execute").command is not None
+    assert parse("consumer-groups --list --all-groups --json").command is not None
+    assert parse("consumer-groups list --yes").command is not None
+    assert parse("consumer-groups describe billing --to-earliest --execute").command is None
+    assert parse("topics list --topic-id 8oKgTfwXTvOPGWGdX6gbcQ").command is None
 
 
 def test_usage_line_has_the_actions_that_are_values_of_an_option():
