@@ -178,14 +178,15 @@ def test_copy_repartitions_by_key_like_the_murmur2_partitioner(broker, copy) -> 
     ]
 
 
-def test_repeating_a_copy_without_its_journal_requires_yes(broker, copy, kcli) -> None:
+@pytest.mark.parametrize("option", ["--allow-duplicates", "--yes"])
+def test_repeating_a_copy_without_its_journal_requires_a_confirmation(broker, copy, kcli, option) -> None:
     source = create_topic(broker.bootstrap)
     produce(broker.bootstrap, source, VALUES)
     copy(f"{source} --to-prefix copy- --create")
     out, err, code = kcli(f"copy {source} --to-prefix copy- --last 5")
     assert (out, code) == ("", 1)
-    assert err.startswith(f"copy-{source} ends with a record that would be copied from {source} again")
-    assert copy(f"{source} --to-prefix copy- --last 5 --yes")["result"]["records"] == 5
+    assert err.startswith(f"copy-{source} already has a record that would be copied")
+    assert copy(f"{source} --to-prefix copy- --last 5 {option}")["result"]["records"] == 5
 
 
 def test_a_topic_is_not_copied_onto_itself_through_another_address(broker, kcli) -> None:
@@ -323,7 +324,7 @@ def test_a_copy_into_a_shorter_retention_needs_a_confirmation(
 ) -> None:
     source, target = (create_topic(broker.bootstrap, **configs) for configs in (source_configs, target_configs))
     produce(broker.bootstrap, source, VALUES, timestamp=hours_ago(170))
-    _, err, code = kcli(f"copy {source} --to-topic {target}")
+    _, err, code = kcli(f"copy {source} --to-topic {target} --allow-duplicates")
     assert (code, err.count("To keep them, raise it first.")) == (needs_yes, 1)
     if needs_yes:
         data = copy(f"{source} --to-topic {target} --yes")
@@ -374,6 +375,8 @@ def test_only_recent_records_are_copied_unasked_to_a_target_with_unknown_configs
         refused = call("copy orders --to-topic inbox")
         assert (refused.returncode, b"inbox may soon delete up to 100 records" in refused.stderr) == (1, True)
         assert call("copy orders --to-topic inbox --since -10m").returncode == 0
+        repeated = call("copy orders --to-topic inbox --since -11m")
+        assert (repeated.returncode, b"you have no permission to read them" in repeated.stderr) == (1, True)
         assert call("copy orders --to-topic inbox --yes").returncode == 0
         assert call("copy orders --to-topic backup --create").returncode == 0
         call("acls --add --allow-principal User:ANONYMOUS --operation DescribeConfigs --topic backup")
@@ -437,7 +440,7 @@ def test_an_earlier_copy_of_a_late_record_is_recognized_with_another_partition_c
     produce(broker.bootstrap, source, [b"late"], partition=1, timestamp=hours_ago(1))
     copy(f"{source} --to-topic {target} --grep late")
     _, err, code = kcli(f"copy {source} --to-topic {target}")
-    assert (code, err.startswith(f"{target} ends with a record that would be copied")) == (1, True)
+    assert (code, err.startswith(f"{target} already has a record that would be copied")) == (1, True)
 
 
 def test_an_earlier_copy_is_recognized_in_another_partition(broker, kcli) -> None:
@@ -446,14 +449,14 @@ def test_an_earlier_copy_is_recognized_in_another_partition(broker, kcli) -> Non
     for partition, topic in enumerate((source, target)):
         produce(broker.bootstrap, topic, [b"copied"], partition=partition, timestamp=timestamp)
     _, err, code = kcli(f"copy {source} --to-topic {target}")
-    assert (code, "To confirm, add --yes." in err, contents(broker, target)) == (1, True, [])
+    assert (code, "add --allow-duplicates." in err, contents(broker, target)) == (1, True, [])
 
 
 def test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones(broker, copy, kcli) -> None:
     older, newer, target = (create_topic(broker.bootstrap, cleanup_policy="compact") for _ in range(3))
     for topic, age in ((older, 3), (target, 2), (newer, 1)):
         produce(broker.bootstrap, topic, [topic.encode()], key=b"ann", timestamp=hours_ago(age))
-    _, err, code = kcli(f"copy {older} --to-topic {target}")
+    _, err, code = kcli(f"copy {older} --to-topic {target} --allow-duplicates")
     assert (code, "with values that are at least as new" in err) == (1, True)
     copy(f"{newer} --to-topic {target}")
     assert [value.decode() for _, _, value, _ in contents(broker, target)] == [target, newer]
@@ -478,7 +481,7 @@ def test_an_earlier_copy_is_recognized_if_the_last_timestamp_is_out_of_order(bro
     copy(f"{source} --to-prefix copy- --create")
     produce(broker.bootstrap, source, [b"later"] * growth)
     _, err, code = kcli(f"copy {source} --to-prefix copy- --partition 0")
-    assert (code, err.startswith(f"copy-{source} ends with a record that would be copied")) == (1, True)
+    assert (code, err.startswith(f"copy-{source} already has a record that would be copied")) == (1, True)
 
 
 def test_a_fixed_since_reports_records_that_were_deleted_between_two_runs(broker, copy) -> None:

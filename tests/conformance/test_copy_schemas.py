@@ -275,7 +275,7 @@ def test_an_earlier_copy_of_an_untidy_log_is_recognized(source, target, copy, op
     until(lambda: len(application.records()) < 140, 30, "compaction")
     copy(f"{topic} {option}")
     # With another selection, the journal of the first copy does not apply.
-    assert copy(f"{topic} {option} --partition 0,1", 1).startswith(f"{topic} ends with a record that would be copied")
+    assert copy(f"{topic} {option} --partition 0,1", 1).startswith(f"{topic} already has a record that would be copied")
 
 
 @pytest.mark.long

@@ -377,8 +377,8 @@ KEEPING_DATA = (
     GuardBug(
         name="a-copy-accepts-its-losses",
         file="kcli/commands/copy/run.py",
-        old="[*self._losses, *duplicates]",
-        new="duplicates",
+        old="losses = [*self._losses, ",
+        new="losses = [",
         harm="the target's retention deletes the copy",
         tests=("tests/conformance/test_copy.py::test_a_copy_into_a_shorter_retention_needs_a_confirmation",),
     ),
@@ -391,10 +391,18 @@ KEEPING_DATA = (
         tests=("tests/conformance/test_copy.py::test_a_filtered_copy_stops_before_it_exceeds_the_retention_bytes",),
     ),
     GuardBug(
+        name="a-copy-misses-its-late-records",
+        file="kcli/commands/copy/duplicates.py",
+        old="if time_ms >= self._oldest_ms or not self._unread:",
+        new="if self._oldest_ms < inf:",
+        harm="a repeated copy duplicates records",
+        tests=("tests/unit/kcli/commands/copy/test_duplicates.py",),
+    ),
+    GuardBug(
         name="a-copy-overwrites-newer-values",
-        file="kcli/commands/copy/earlier_copies.py",
-        old="if may_be_compacted and record.key in last_ms",
-        new="if False and record.key in last_ms",
+        file="kcli/commands/copy/duplicates.py",
+        old="if self._tracks_keys and record.key is not None:",
+        new="if False:",
         harm="an old value replaces a newer one",
         tests=(
             "tests/conformance/test_copy.py::test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones",
