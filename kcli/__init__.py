@@ -7,6 +7,14 @@ __version__ = "2.0.0"
 KAFKA_VERSION = "4.4.0"  # the release whose tools, messages and protocol kcli matches
 
 
-def version_line() -> str:
-    """Return the output of `kcli --version`. Scripts parse it by word position, so new words belong at the end."""
-    return f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)"
+def version_output() -> tuple[str, str]:
+    """Return the line of `kcli --version`, and its notice for standard error, which is usually empty.
+
+    Scripts parse the line by word position, so new words belong at the end.
+    """
+    from kcli_protocol import kernels
+
+    line = f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)"
+    if kernels.are_compiled():
+        return line, ""
+    return f"{line} [interpreted kernels]", f"{kernels.INTERPRETED}\n{kernels.HOW_TO_COMPILE}"

@@ -14,7 +14,8 @@ from collections import Counter
 from collections.abc import Iterable
 
 from kcli_protocol.errors import Rejected
-from kcli_protocol.records.body import put_varint, varint
+from kcli_protocol.records.body import varint
+from kcli_protocol.records.record_kernel import zigzag
 
 DIGITS = 4
 MAX_DIGITS = 5
@@ -45,8 +46,8 @@ def encoded(counts: Iterable[tuple[int, int]]) -> str:
     next_slot = 0
     for slot, count in sorted(slots.items()):
         if empty_slots := slot - next_slot:
-            put_varint(payload, -empty_slots)
-        put_varint(payload, count)
+            payload += zigzag(-empty_slots)
+        payload += zigzag(count)
         next_slot = slot + 1
     deflated = zlib.compress(_HEADER.pack(_V2_COOKIE, len(payload), 0, DIGITS, LOWEST_VALUE, highest, 1.0) + payload)
     return base64.b64encode(_ENVELOPE.pack(_COMPRESSED_COOKIE, len(deflated)) + deflated).decode()

@@ -12,7 +12,7 @@ from kcli.client.consumer.old_messages import OldMessage, UnreadableMessage
 from kcli.client.pipeline.decoding import MAGIC_AT, Corrupt, decompress_records
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import APPEND_TIME, MAGIC, Header
-from kcli_protocol.records.body import put_record
+from kcli_protocol.records.record_kernel import NO_HEADERS, put_record, record_content
 
 
 class _Record(NamedTuple):
@@ -68,7 +68,7 @@ def _batches(records: Iterable[_Record]) -> bytes:
 def _batch(records: list[_Record], *, append_time: bool) -> bytes:
     first, last, body = records[0], records[-1], bytearray()
     for offset, _, time_ms, key, value in records:
-        put_record(body, offset - first.offset, time_ms - first.timestamp_ms, key, value, ())
+        put_record(body, offset - first.offset, time_ms, first.timestamp_ms, record_content(key, value, NO_HEADERS))
     attributes, max_time_ms = append_time and APPEND_TIME, max(record.timestamp_ms for record in records)
     header_rest = last.offset - first.offset, first.timestamp_ms, max_time_ms, -1, -1, -1, len(records)
     return build.assemble(Header(first.offset, 0, -1, MAGIC, 0, attributes, *header_rest), bytes(body))

@@ -71,7 +71,7 @@ class RecordColumns:
     def add_chunk(self, chunk: FetchedChunk) -> bool:
         """Append the records of a chunk. Return False if its batches must be added individually instead."""
         bodies = chunk.bodies()
-        if bodies is None or (records := chunk.records(bodies)) is None:
+        if bodies is None or (records := chunk.records(chunk.uncompressed(bodies))) is None:
             return False
         data = b"".join(bodies)
         self._add_records(chunk, records, may_have_schema_header=self._may_have_schema_header(data))

@@ -37,7 +37,7 @@ class RecordView(Formatter):
             yield f"topic {topic}"
         yield f"partition {partition}"
         yield f"offset {record.offset}"
-        if record.timestamp is not None and record.timestamp >= 0:
+        if record.timestamp >= 0:
             yield format_utc(record.timestamp)
         if record.key is not None:
             yield f"key {_one_line(record.key) or '(empty)'}"

@@ -9,7 +9,7 @@ import struct
 from collections.abc import Iterable, Sequence
 
 from kcli_protocol.buffers import Buffer
-from kcli_protocol.records import batch, body, compression
+from kcli_protocol.records import batch, compression
 from kcli_protocol.records.batch import (
     APPEND_TIME,
     CODEC_MASK,
@@ -23,6 +23,7 @@ from kcli_protocol.records.batch import (
     Header,
     Record,
 )
+from kcli_protocol.records.record_kernel import header_list, put_record, record_content
 
 _HEADER = struct.Struct(">qiibIhiqqqhii")
 _CRC_AT = 17
@@ -55,7 +56,7 @@ def build(
     data = bytearray()
     latest = records[0].timestamp
     for delta, (_, timestamp, key, value, headers) in enumerate(records):
-        body.put_record(data, delta, timestamp - base_timestamp, key, value, headers)
+        put_record(data, delta, timestamp, base_timestamp, record_content(key, value, header_list(headers)))
         if timestamp > latest:
             latest = timestamp
     head = Header(
@@ -97,8 +98,9 @@ def rebuild(
     data = bytearray()
     for offset, timestamp, key, value, headers in remaining:
         # With LogAppendTime every record has the batch's time, and its own delta is not known any more.
-        delta = 0 if attributes & APPEND_TIME else timestamp - base_timestamp
-        body.put_record(data, offset - head.base_offset, delta, key, value, headers)
+        own_timestamp = base_timestamp if attributes & APPEND_TIME else timestamp
+        content = record_content(key, value, header_list(headers))
+        put_record(data, offset - head.base_offset, own_timestamp, base_timestamp, content)
     largest = max(record.timestamp for record in remaining)
     changed = head._replace(
         attributes=attributes, base_timestamp=base_timestamp, max_timestamp=largest, count=len(remaining)

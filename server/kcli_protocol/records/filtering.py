@@ -13,8 +13,9 @@ from functools import cache
 
 from kcli_protocol.records import compression
 from kcli_protocol.records.batch import APPEND_TIME, DELETE_HORIZON, Header
-from kcli_protocol.records.body import NUMBERS, number, varint, zigzag
+from kcli_protocol.records.body import NUMBERS, number, varint
 from kcli_protocol.records.build import assemble
+from kcli_protocol.records.record_kernel import zigzag
 
 
 def filter_records(head: Header, body: bytes, stays: bytes | bytearray, horizon_ms: int | None) -> bytes:

@@ -9,7 +9,7 @@ from struct import Struct
 from typing import Generic, NamedTuple, TypeVar
 
 from kcli_protocol.buffers import Buffer, Piece
-from kcli_protocol.records import batch, compression, fast_reader, record_validation
+from kcli_protocol.records import batch, body, compression, fast_reader, record_validation
 from kcli_protocol.records.batch import HEADER_SIZE, LENGTH_END, Header
 from kcli_server.log import batch_scan, txn_index
 from kcli_server.log.file_records import FileRecords, LogOfRecords
@@ -219,7 +219,7 @@ def first_since(
     records = compression.decompress(head.codec, memoryview(data)[HEADER_SIZE:])
     match = None
     records_read = 0
-    for record in fast_reader.records(records, head):
+    for record in body.reader(records, head):
         records_read += 1
         time = record.timestamp
         if time is not None and time >= timestamp and record.offset >= start:

@@ -11,7 +11,9 @@ from typing import Any
 import pytest
 
 from kcli import KAFKA_VERSION, __version__
+from kcli_protocol import kernels
 from kcli_protocol.messages.metadata import MetadataResponse
+from kcli_protocol.records import record_kernel
 from tests.support.fake_brokers.scripted import SILENCE, ScriptedBroker
 from tests.support.machines.systems import linux_only, need_program
 
@@ -74,7 +76,10 @@ def test_listing_topics_imports_no_heavy_modules() -> None:
 
 @pytest.mark.parametrize("args", [["--version"], ["--version", "--debug"]])
 def test_version_option_prints_the_kcli_and_kafka_versions(args: list[str]) -> None:
-    assert kcli(*args).communicate() == (f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)\n", "")
+    line = f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)"
+    interpreted = f"{line} [interpreted kernels]\n", f"{kernels.INTERPRETED}\n{kernels.HOW_TO_COMPILE}\n"
+    is_compiled = not record_kernel.__file__.endswith(".py")
+    assert kcli(*args).communicate() == ((f"{line}\n", "") if is_compiled else interpreted)
 
 
 def test_internal_error_prints_no_traceback_without_debug() -> None:
@@ -167,7 +172,8 @@ main()
 def start_with(action: str, number: int) -> "subprocess.CompletedProcess[str]":
     """Run `action` at an import of `kcli --version`. The first two are those of the package and its entry point."""
     code = INTERRUPTED_START.format(action=action, number=number)
-    return subprocess.run([sys.executable, "-S", "-c", code, "--version"], cwd=ROOT, capture_output=True, text=True)
+    command = [sys.executable, "-S", "-c", code, "--version"]
+    return subprocess.run(command, cwd=ROOT, env=os.environ | {"PYTHONPATH": "server"}, capture_output=True, text=True)
 
 
 @pytest.mark.parametrize(

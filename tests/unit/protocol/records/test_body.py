@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, body, build
 from kcli_protocol.records.batch import Record
+from kcli_protocol.records.record_kernel import zigzag
 from tests.support.sample_data.record_strategies import RECORD
 
 
@@ -20,16 +21,13 @@ def test_built_records_can_be_decoded(records: list[Record], base_offset: int, c
 
 @given(st.integers(-(1 << 63), (1 << 63) - 1))
 def test_varints_survive_a_round_trip(value: int) -> None:
-    out = bytearray(b"x")
-    body.put_varint(out, value)
-    assert body.varint(bytes(out), 1) == (value, len(out))
+    out = b"x" + zigzag(value)
+    assert body.varint(out, 1) == (value, len(out))
 
 
 def test_signed_varints_use_zigzag_encoding() -> None:
     """0, -1, 1, -2 are encoded as 0, 1, 2, 3, with seven bits per byte, lowest bits first."""
-    out = bytearray()
-    for value in (0, -1, 1, -2, 63, -64, 64, 300):
-        body.put_varint(out, value)
+    out = b"".join(map(zigzag, (0, -1, 1, -2, 63, -64, 64, 300)))
     assert out.hex() == "00010203" + "7e7f8001" + "d804"
 
 
@@ -39,8 +37,7 @@ def header_for(count: int) -> batch.Header:
 
 def corrupt(change: Callable[[bytearray], object]) -> bytes:
     """Return the encoded body of one record with a key, a value and a header, after `change` has corrupted it."""
-    data = bytearray()
-    body.put_record(data, 0, 0, b"key", b"value", [("name", b"content")])
+    data = bytearray(body.record(0, 0, b"key", b"value", [("name", b"content")]))
     change(data)
     return bytes(data)
 
@@ -88,9 +85,6 @@ def test_any_negative_key_or_value_length_is_null() -> None:
 
 
 def test_header_names_that_are_not_utf8_are_preserved() -> None:
-    out = bytearray()
-    body.put_record(out, 0, 0, None, None, [("\udcff", b"x")])
-    (record,) = body.records(bytes(out), header_for(1))
-    again = bytearray()
-    body.put_record(again, 0, 0, None, None, record.headers)
-    assert again == out
+    out = body.record(0, 0, None, None, [("\udcff", b"x")])
+    (record,) = body.records(out, header_for(1))
+    assert body.record(0, 0, None, None, record.headers) == out

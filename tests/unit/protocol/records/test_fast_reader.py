@@ -1,10 +1,9 @@
-"""The compiled record reader, compared with the Python reader; and filtering records out of batches."""
+"""Reading records in lists, and filtering records out of batches."""
 
 from random import Random
 
 import pytest
 
-from kcli_protocol.errors import Rejected
 from kcli_protocol.records import batch, body, build, compression, fast_reader, filtering
 from kcli_protocol.records.batch import HEADER_SIZE, Record
 from kcli_protocol.records.fast_reader import LIST_SIZE
@@ -26,15 +25,8 @@ def body_of(data: bytes) -> bytes:
 
 def read_records(data: bytes) -> list[tuple[int, int, bytes | None, bytes | None]]:
     head = batch.header(data)
-    read = fast_reader.records(body_of(data), head)
-    return [(record.offset, fast_reader.timestamp_of(record), record.key, record.value) for record in read]
-
-
-@pytest.mark.parametrize("codec", range(5))
-def test_compiled_and_python_readers_return_the_same_records(codec: int) -> None:
-    for seed in range(20):
-        data = build.build(random_records(Random(seed), 1 + seed % 7), codec=codec, base_offset=seed)
-        assert read_records(data) == [record[:4] for record in body.of_batch(data)]
+    read = body.reader(body_of(data), head)
+    return [(record.offset, record.timestamp, record.key, record.value) for record in read]
 
 
 @pytest.mark.parametrize("count", [LIST_SIZE - 1, LIST_SIZE, LIST_SIZE + 1, 2 * LIST_SIZE, 3 * LIST_SIZE + 1])
@@ -59,30 +51,8 @@ def test_a_batch_can_be_read_with_its_header(codec: int) -> None:
     assert [record.key for record in read] == [record.key for record in body.of_batch(data)]
 
 
-def test_summarize_sees_each_record_exactly_once() -> None:
-    """The compiled reader cannot decode the header names of some of these records."""
-    for seed in range(20):
-        records = random_records(Random(seed), 1 + seed % 7)
-        keys = fast_reader.summarize(build.build(records), lambda decoded: [record.key for record in decoded])
-        assert keys == [record.key for record in records]
-
-
 def test_record_without_a_timestamp_is_read_with_timestamp_minus_one() -> None:
     assert read_records(build.build([Record(0, -1, b"k", b"v")])) == [(0, -1, b"k", b"v")]
-
-
-def test_invalid_records_raise_the_errors_of_the_python_reader() -> None:
-    for seed in range(60):
-        rng = Random(seed)
-        data = bytearray(build.build(random_records(rng, 3)))
-        data[rng.randrange(HEADER_SIZE, min(len(data), HEADER_SIZE + 12))] ^= 1 << rng.randrange(8)
-        outcomes = []
-        for read in (read_records, lambda broken: [record[:4] for record in body.of_batch(broken)]):
-            try:
-                outcomes.append(read(bytes(data)))
-            except Rejected as error:
-                outcomes.append(error.message)
-        assert outcomes[0] == outcomes[1], seed
 
 
 @pytest.mark.parametrize("horizon_ms", [None, NOW + 86_400_000])

@@ -5,7 +5,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from kcli.client.consumer.batch_data_size import known_data_size
 from kcli.client.consumer.fetched_counts import count_partition, record_bytes
 from kcli.client.pipeline.decoding import Corrupt
 from kcli_protocol.records import build
@@ -41,17 +40,10 @@ def test_batch_data_size_is_the_same_with_and_without_decoding_even_if_corrupt(s
     rng = random.Random(seed)
     records = random_records(rng)
     data, count = b"".join(records), len(records)
-    assert [data_size(data, count) for _ in range(3)] == [data_size(data, count, record_bytes)] * 3
+    assert data_size(data, count) == data_size(data, count, record_bytes)
     corrupt = bytearray(data)
     corrupt[rng.randrange(len(records[0]) if seed % 2 else len(data))] ^= 1 << rng.randrange(8)
     assert data_size(bytes(corrupt), count) == data_size(bytes(corrupt), count, record_bytes)
-
-
-def test_data_size_is_cached_for_batches_whose_records_have_the_same_field_lengths() -> None:
-    first, second, third = (
-        b"".join(record(index, 0, b"k", fill * 7, ()) for index in range(77)) for fill in (b"a", b"b", b"\n")
-    )
-    assert data_size(first, 77) == data_size(second, 77) == known_data_size(third, 77, 0, len(third)) == 77 * 8
 
 
 def test_batch_with_wrong_record_count_is_corrupt() -> None:
@@ -59,8 +51,8 @@ def test_batch_with_wrong_record_count_is_corrupt() -> None:
     assert [data_size(records, count) for count in (10, 10, 9, 11)] == [10, 10, None, None]
 
 
-def test_cached_data_size_is_not_reused_for_an_equally_long_batch_with_headers() -> None:
+def test_headers_do_not_count_as_data() -> None:
     plain = b"".join(record(index, 0, None, b"x" * 14, ()) for index in range(100))
     headed = b"".join(record(index, 0, None, b"x" * 10, [("h", b"v")]) for index in range(100))
     assert len(plain) == len(headed)
-    assert [data_size(data, 100) for data in (plain, plain, headed, plain)] == [1400, 1400, 1000, 1400]
+    assert [data_size(data, 100) for data in (plain, headed)] == [1400, 1000]
