@@ -91,6 +91,18 @@ class BalanceRequest(NamedTuple):
             if is_included and not leaders.isdisjoint(replicas[:1]):
                 yield partition
 
+    def limit(self) -> str:
+        """Return why a named topic may stay uneven."""
+        given_options = {
+            "--by replicas": self.by == "replicas",
+            "--leaders-only": self.leaders_only,
+            "--max-bytes": self.scope.max_bytes is not None,
+            "--to": bool(self.scope.to),
+        }
+        if limiting := [option for option, is_given in given_options.items() if is_given]:
+            return f"a plan without {' and '.join(limiting)} may do better."
+        return "some partitions cannot be moved, or fit on no other disk within --max-disk."
+
     def explain(self, comparison: Comparison) -> Iterator[str]:
         yield from replica_placement.unused_expressions(comparison.before.layout, self.scope.exclude_topic)
         yield from obstacles.left_out_brokers(comparison.before.layout)
@@ -129,7 +141,7 @@ def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tu
     "--topic",
     metavar="REGEX",
     shell_complete=options.topic_names,
-    help="Move only the topics whose whole name matches this regular expression.",
+    help="Spread the topics that match this regular expression evenly, and move no others.",
 )
 @click.option(
     "--exclude-topic",
@@ -186,6 +198,8 @@ def balance(admin: Admin | None, request: BalanceRequest, plan_options: PlanOpti
         make_moves=request.make_moves,
         explain=request.explain,
         restrict=request.scope.restrict,
+        named_topics=request.scope.named_topics,
+        limit=request.limit(),
         must_lead=request.must_lead,
         needs_leaders=request.leaders_only,
         serves_goal=request.serves_goal,

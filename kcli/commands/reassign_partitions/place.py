@@ -43,6 +43,8 @@ def place(admin: Admin | None, plan_options: PlanOptions) -> Report:
         f"Place by {rules_file.path}",
         make_moves,
         explain=obstacles.unhealthy_destinations,
+        named_topics=lambda layout: layout.policy.rules,
+        limit="place moves only what the rules require.",
         serves_goal=lambda layout, move: replica_placement.obeys_rules(layout, rules_file.rules, move),
     )
     return show_and_execute(admin, planner, plan_options)

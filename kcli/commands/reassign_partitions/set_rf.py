@@ -51,6 +51,8 @@ def set_rf(
         f"Replication factor {factor} for {expression}",
         make_moves,
         explain=obstacles.unhealthy_destinations,
+        named_topics=lambda layout: replica_placement.selected_topics(layout, expression, ()),
+        limit="set-rf only adds or removes replicas, and keeps the leaders.",
         serves_goal=serves_goal,
     )
     return show_and_execute(admin, planner, plan_options)

@@ -40,5 +40,5 @@ def set_prices(replicas: Assignment, new_brokers: Collection[int]) -> None:
     disk.lower_free_load(1 + (disk.limit - 1) * new_share / old_share - _ABOVE_FREE_LOAD)
     # Each topic counts once in the goal, so one that needs fewer moves is worth more for each of them.
     mean_replicas = sum(replicas.count.counts) / len(replicas.topic_counts)
-    for topic in replicas.topic_counts:
-        topic.price *= _TOPIC_PRICE_FACTOR * mean_replicas / max(1, sum(topic.counts))
+    for topic, counts in enumerate(replicas.topic_counts):
+        replicas.scale_topic_price(topic, _TOPIC_PRICE_FACTOR * mean_replicas / max(1, sum(counts.counts)))

@@ -82,15 +82,21 @@ class _CountBounds:
     """Bounds on replica counts during annealing.
 
     No broker may be further outside its fair range than the worst broker is now.
+
+    is_strict  whether each broker's own distance from its fair range is the bound instead
     """
 
-    def __init__(self, counts: Counts) -> None:
+    def __init__(self, counts: Counts, *, is_strict: bool = False) -> None:
         lows, highs = counts.fair_range
         surplus = max(0, *(count - high for count, high in zip(counts.counts, highs, strict=True)))
         shortage = max(0, *(low - count for count, low in zip(counts.counts, lows, strict=True)))
         self._counts = [*counts.counts]
-        self._lows = [low - shortage for low in lows]
-        self._highs = [high + surplus for high in highs]
+        if is_strict:
+            self._lows = [*map(min, lows, counts.counts)]
+            self._highs = [*map(max, highs, counts.counts)]
+        else:
+            self._lows = [low - shortage for low in lows]
+            self._highs = [high + surplus for high in highs]
 
     def move(self, source: int, destination: int) -> int:
         """Account for a move, and return how much it increases the violation of the count bounds."""
@@ -135,7 +141,10 @@ class _Annealing:
         self._disk = _LoadBounds(replicas.disk, replicas.sizes, aims.disk, SIZE_NOISE)
         self._traffic = _LoadBounds(replicas.traffic, replicas.rates, aims.traffic, RATE_NOISE)
         self._count = _CountBounds(replicas.count)
-        self._topic_counts = [_CountBounds(counts) for counts in replicas.topic_counts]
+        self._topic_counts = [
+            _CountBounds(counts, is_strict=topic in replicas.spread)
+            for topic, counts in enumerate(replicas.topic_counts)
+        ]
         self._cost = sum(replicas.move_costs[move.partition] for move in replicas.log)
         self._average_copy = self._cost / len(replicas.log)
         self._excess = 0.0
