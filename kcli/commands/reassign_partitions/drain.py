@@ -59,7 +59,7 @@ def drain(admin: Admin | None, places: Cordons, successor: int | None, end: bool
     With BROKER:DIRECTORY, replicas move to the broker's other log directories. On Kafka 4.3 or later, the broker or
     directory is cordoned first so that it receives no new partitions, except a directory of a broker with dynamic
     configs. On any version, later plans of this machine give a drained broker no replicas until --end or 'rollback'.
-    The exit code is 1 unless it is empty in the end.
+    The exit code is 1 unless it is empty in the end. For a directory, --end checks that again.
     """
     if end:
         if successor is not None:

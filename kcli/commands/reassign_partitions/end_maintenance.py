@@ -89,8 +89,43 @@ def _wait_until_in_sync(admin: Admin, brokers: Set[int], apply_options: ApplyOpt
 
 
 def end_drains(admin: Admin | None, places: Cordons, plan_options: PlanOptions) -> Report:
-    """Remove the cordons from these brokers or log directories, and let plans use them again. No replica moves."""
+    """Remove the cordons from these brokers or log directories, and let plans use them again. No replica moves.
+
+    It fails afterward if one of the directories has replicas, because the next step is to remove its disk.
+    """
     admin = _connected(admin, plan_options)
+    report = _end_drains(admin, places, plan_options)
+    occupied = _occupied_directories(admin, places)
+    if not occupied:
+        return report
+    failures = [
+        f"{path} on broker {broker} is not empty: it has {few_of([str(partition) for partition in partitions])}."
+        for (broker, path), partitions in occupied.items()
+    ]
+    arguments = [f"{broker}:{path}" for broker, path in occupied]
+    command = suggestions.suggest_command("reassign", "drain", *arguments, "--execute")
+    advice = f"If you want to remove the disk, first repeat the drain, and then --end: {command}"
+    return report._replace(failures=tuple(failures), advice=advice)
+
+
+def _occupied_directories(admin: Admin, places: Cordons) -> dict[tuple[int, str], list[TopicPartition]]:
+    """Return the partitions in each of these log directories that has any. Whole brokers are not checked."""
+    brokers = {broker for broker, paths in places.items() if ALL_LOG_DIRS not in paths}
+    responses = admin.describe_log_dirs(brokers) if brokers else {}
+    occupied = {}
+    for broker, directories in sorted(responses.items()):
+        if isinstance(directories, Failure):
+            print_message(
+                f"Warning: cannot check whether the directory on broker {broker} is empty: {directories.message}"
+            )
+            continue
+        for directory in directories:
+            if directory.path in places[broker] and directory.replicas:
+                occupied[broker, directory.path] = sorted(stored.topic_partition for stored in directory.replicas)
+    return occupied
+
+
+def _end_drains(admin: Admin, places: Cordons, plan_options: PlanOptions) -> Report:
     recorded = policy.drain_entries(admin.cluster_id())
     drains = [
         (broker, entry)
