@@ -26,7 +26,7 @@ CLEAR_LINE = "\r\x1b[K"
 
 _is_text_output = ContextVar("is_text_output", default=True)
 _output_error: OSError | None = None
-_wraps_messages = True
+_is_script_output = False
 _is_progress_shown = False
 # Another thread shows what the command waits for.
 _progress_lock = threading.RLock()
@@ -108,7 +108,7 @@ def format_message(text: str) -> str:
     if columns is None:
         return text
     text = _escape_control_characters(text)
-    if len(text) <= columns or not _wraps_messages or _is_dumb_terminal():
+    if len(text) <= columns or _is_script_output or _is_dumb_terminal():
         return text
     # Imported late, to keep startup fast for scripts.
     from kcli.text.wrapping import wrap_notice
@@ -117,15 +117,22 @@ def format_message(text: str) -> str:
 
 
 @contextmanager
-def message_wrapping(is_enabled: bool) -> Iterator[None]:
-    """Turn the wrapping of messages on or off for a block. Kafka's scripts do not wrap theirs."""
-    global _wraps_messages
-    was_enabled = _wraps_messages
-    _wraps_messages = is_enabled
+def script_output(is_enabled: bool) -> Iterator[None]:
+    """Print as Kafka's scripts do within a block: no message is wrapped, and no progress line is drawn.
+
+    A program may read their terminal, as under `docker exec -t`, which merges both streams.
+    """
+    global _is_script_output
+    was_enabled = _is_script_output
+    _is_script_output = is_enabled
     try:
         yield
     finally:
-        _wraps_messages = was_enabled
+        _is_script_output = was_enabled
+
+
+def can_show_progress() -> bool:
+    return sys.stderr.isatty() and not _is_script_output
 
 
 def show_progress(line: str) -> None:

@@ -5,13 +5,12 @@ shows the innermost wait that has lasted long enough. Only the main thread's wai
 background.
 """
 
-import sys
 import threading
 import time
 from contextlib import suppress
 from typing import Self
 
-from kcli.printing import clear_progress, show_progress
+from kcli.printing import can_show_progress, clear_progress, show_progress
 
 PATIENCE_S = 2.0
 REFRESH_S = 0.25
@@ -37,7 +36,7 @@ class Wait:
 
     def begin(self, subject: str) -> None:
         self.subject = subject
-        if sys.stderr.isatty() and threading.current_thread() is threading.main_thread():
+        if can_show_progress() and threading.current_thread() is threading.main_thread():
             _line.add(self)
 
     def end(self) -> None:

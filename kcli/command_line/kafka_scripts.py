@@ -13,7 +13,7 @@ from itertools import dropwhile
 from kcli.command_line import confluent_scripts
 from kcli.command_line.conventions import Hint
 from kcli.errors import UsageError
-from kcli.printing import message_wrapping
+from kcli.printing import script_output
 from kcli.system.scripts import script_name
 from kcli.system.support import local_cluster_advice
 
@@ -158,7 +158,7 @@ def running(args: Sequence[str]) -> Iterator[None]:
     name = script_name(line[0]) if line else ""
     _script_line = line if name.startswith("kafka-") or name.endswith(".sh") else ()
     try:
-        with message_wrapping(not _script_line):
+        with script_output(bool(_script_line)):
             yield
     finally:
         _script_line = outer_line

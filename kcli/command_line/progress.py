@@ -1,24 +1,23 @@
 """The terminal line that shows a command's progress. For waits without progress, see `kcli.waits`."""
 
-import sys
 import time
 from collections.abc import Callable
 from typing import Self
 
-from kcli.printing import clear_progress, show_progress
+from kcli.printing import can_show_progress, clear_progress, show_progress
 
 INTERVAL_S = 0.2
 
 
 class ProgressLine:
-    """A line on standard error that is updated in place. Nothing is shown unless standard error is a terminal.
+    """A line on standard error that is updated in place, only on a terminal and not under a Kafka script's name.
 
     A command that measures its progress calls `show`, in a loop only if `is_due`. A command that can only wait calls
     `describe` once, and then `tick`. The end of a `with` block removes the line.
     """
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
-        self.is_terminal = sys.stderr.isatty()
+        self.is_terminal = can_show_progress()
         self._clock = clock
         self._due_s = 0.0
         self._waiting_text = ""

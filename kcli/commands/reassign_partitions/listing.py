@@ -22,7 +22,8 @@ from kcli.topics.plan.internal_topics import internal_last
 def list_reassignments(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
     moves = admin.list_partition_reassignments()
     _show(moves, presentation)
-    if moves and (request.watch or presentation.is_terminal) and not request.controllers:
+    has_hints = presentation.is_terminal and not presentation.is_script
+    if moves and (request.watch or has_hints) and not request.controllers:
         print_message(f"These moves may be one batch of a larger run: {suggest_command('reassign', 'status')}")
     if request.watch:
         _watch(admin, moves, request, presentation)
@@ -31,7 +32,7 @@ def list_reassignments(admin: Admin, request: ListRequest, presentation: Present
     if not request.controllers:
         if not moves:
             warn_of_throttles(admin)
-        elif presentation.is_terminal:
+        elif has_hints:
             print_message(MovesProgress(admin).describe(moves))
     return Report("", {"action": "list", "reassignments": [*map(render.reassignment_data, moves)]})
 

@@ -80,7 +80,7 @@ def create_formatter(
         decoder,
         schema_ids if prints_ids else None,
         escape=escape,
-        has_hints=presentation.is_terminal,
+        has_hints=presentation.is_terminal and not presentation.is_script,
         base64_parts=[part for part in chosen if prints_null and chosen[part].name == "base64"],
     )
 

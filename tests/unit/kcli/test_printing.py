@@ -11,11 +11,11 @@ from kcli.commands.configs import views
 from kcli.presentation import Presentation
 from kcli.printing import (
     finish_output,
-    message_wrapping,
     presenting,
     print_message,
     print_result,
     print_stream,
+    script_output,
     show_progress,
 )
 from tests.support.fake_admin.world import Script, run
@@ -62,7 +62,7 @@ def test_control_characters_in_messages_and_progress_lines_are_escaped_on_a_term
 def test_messages_are_wrapped_on_a_terminal_unless_that_is_turned_off(monkeypatch, wraps: bool, printed: str) -> None:
     monkeypatch.setenv("COLUMNS", "20")
     monkeypatch.setenv("TERM", "xterm")
-    with redirect_stderr(TerminalText()) as terminal, message_wrapping(wraps):
+    with redirect_stderr(TerminalText()) as terminal, script_output(not wraps):
         print_message("The group has no active members.")
     assert terminal.getvalue() == printed
 

@@ -7,6 +7,8 @@ import threading
 import pytest
 
 from kcli import waits
+from kcli.command_line import kafka_scripts
+from kcli.command_line.progress import ProgressLine
 from kcli.printing import CLEAR_LINE
 from kcli.waits import Wait
 from tests.support.running.terminal import SECONDS, TerminalText
@@ -29,6 +31,13 @@ def test_status_line_shows_the_innermost_of_nested_waits_and_is_cleared_afterwar
             wait_until_shown(screen, "broker 1")
         wait_until_shown(screen, "a leader")
     assert screen.getvalue().endswith(f"a leader{CLEAR_LINE}")
+
+
+def test_nothing_is_drawn_on_the_terminal_of_a_kafka_script() -> None:
+    """Under `docker exec -t`, the line would precede a row of the result."""
+    with contextlib.redirect_stderr(TerminalText()) as screen, kafka_scripts.running(["kafka-consumer-perf-test.sh"]):
+        ProgressLine().show("50%")
+    assert screen.getvalue() == ""
 
 
 def test_a_short_wait_prints_nothing() -> None:

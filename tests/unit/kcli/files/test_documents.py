@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from kcli.commands.reassign_partitions.plan_files import read_plan
 from kcli.errors import ConfigurationError
 from kcli.files import documents
 
@@ -171,4 +172,13 @@ def test_saved_generate_output_is_loaded_in_any_encoding(tmp_path: Path, encodin
     plan = '{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[%d]}]}'
     proposed, current = documents.HEADINGS
     (tmp_path / "out").write_bytes(f"{current}\r\n{plan % 1}\r\n\r\n{proposed}\r\n{plan % 2}\r\n".encode(encoding))
-    assert documents.load(str(tmp_path / "out"), "reassignment")["partitions"][0]["replicas"] == [2]
+    assert read_plan(str(tmp_path / "out")).targets[0].replicas == (2,)
+    (tmp_path / "rollback").write_bytes(f"{plan % 1}\r\n\r\n{proposed}\r\n{plan % 2}\r\n".encode(encoding))
+    assert read_plan(str(tmp_path / "rollback")).targets[0].replicas == (1,)
+
+
+def test_only_the_files_of_kafkas_tools_may_have_text_after_their_object() -> None:
+    text = b'{"partitions":[]}\n[2027-01-08 10:00:00,000] WARN The end.'
+    assert documents.parse(text, "reassignment", "plan.json", ignores_rest=True) == {"partitions": []}
+    with pytest.raises(ConfigurationError, match="Extra data: line 2 column 1"):
+        documents.parse(text, "reassignment", "plan.json")
