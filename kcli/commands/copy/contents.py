@@ -7,7 +7,7 @@ from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.commands.copy import schema_ids
 from kcli.records.plan.record_filter import RecordFilter
-from kcli_protocol.records.fast_reader import FastRecord, as_record, timestamp_of
+from kcli_protocol.records.fast_reader import FastRecord, as_record
 
 
 def candidates(chunk: FetchedChunk, record_filter: RecordFilter) -> Iterator[FastRecord]:
@@ -27,4 +27,4 @@ def comparable(record: FastRecord, *, changes_ids: bool) -> FastRecord:
 
 def content_hash(record: FastRecord, *, with_timestamp: bool) -> int:
     """Hash all fields of a record, except its offset. The result is valid only within this process."""
-    return hash((timestamp_of(record) if with_timestamp else None, record.key, record.value, *record.headers))
+    return hash((record.timestamp if with_timestamp else None, record.key, record.value, *record.headers))

@@ -22,7 +22,7 @@ from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource
 from kcli_protocol.errors import ErrorCode
-from kcli_protocol.records.fast_reader import FastRecord, timestamp_of
+from kcli_protocol.records.fast_reader import FastRecord
 
 # The limit both for the bytes that are read from a target topic, and for the memory of their hashes.
 MAX_BYTES = 256_000_000
@@ -95,7 +95,7 @@ class TargetIndex:
             self._contents.put(contents.content_hash(record, with_timestamp=not has_append_time))
             if self._tracks_keys and record.key is not None:
                 key = hash(record.key)
-                value = _NewestValue(timestamp_of(record), record.offset, hash(record.value))
+                value = _NewestValue(record.timestamp, record.offset, hash(record.value))
                 if key not in self._newest_values or value > tuple(self._newest_values[key]):
                     self._newest_values.put(key, value)
 
@@ -111,7 +111,7 @@ class TargetIndex:
                 self.has_duplicates = True
             if record.key is not None and (key := hash(record.key)) in self._newest_values:
                 newest = _NewestValue(*self._newest_values[key])
-                is_replaced = newest.timestamp >= timestamp_of(record) and newest.value_hash != hash(record.value)
+                is_replaced = newest.timestamp >= record.timestamp and newest.value_hash != hash(record.value)
                 self.replaced_keys += is_replaced - newest.is_replaced
                 self._newest_values.put(key, newest._replace(is_replaced=is_replaced))
 
@@ -177,7 +177,7 @@ class DuplicateSearch(NamedTuple):
                 if not self.filter.selects_all:
                     originals = [record for record in originals if self._may_select(chunk.topic, record)]
                 if originals:
-                    target.read_back_to(min(map(timestamp_of, originals)))
+                    target.read_back_to(min(record.timestamp for record in originals))
                     index.compare(originals)
 
     def _may_select(self, topic: str, record: FastRecord) -> bool:
