@@ -11,7 +11,7 @@ from kcli.topics.render import topics as render
 def list_topics(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
     matches = plan.topic_matcher(expression(request.topic), exclude_internal=request.exclude_internal)
     topics = [listed for listed in admin.list_topics() if matches(listed.name)]
-    if not (request.sizes or presentation.is_terminal_view):
+    if not (request.shows_sizes() or request.shows_traffic() or presentation.is_terminal_view):
         return Report(render.names(topics), {"topics": render.listing_data(topics)})
     # Imported late: scripts do not need kcli's own tables.
     from kcli.commands.topics import overview

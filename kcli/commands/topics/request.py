@@ -10,6 +10,15 @@ class ListRequest(NamedTuple):
     exclude_internal: bool
     internal: bool
     sizes: bool
+    traffic: bool
+    since: str | None
+    sort: str | None
+
+    def shows_sizes(self) -> bool:
+        return self.sizes or self.sort in ("size", "records")
+
+    def shows_traffic(self) -> bool:
+        return self.traffic or self.since is not None or self.sort == "traffic"
 
 
 class DescribeRequest(NamedTuple):
@@ -19,12 +28,17 @@ class DescribeRequest(NamedTuple):
     exclude_internal: bool
     internal: bool
     sizes: bool
+    traffic: bool
+    since: str | None
     topics_with_overrides: bool
     under_replicated_partitions: bool
     unavailable_partitions: bool
     under_min_isr_partitions: bool
     at_min_isr_partitions: bool
     partition_size_limit_per_response: int
+
+    def shows_traffic(self) -> bool:
+        return self.traffic or self.since is not None
 
     def conditions(self) -> list[str]:
         """Return the partition filters that are set, such as --under-replicated-partitions; empty if there are none."""

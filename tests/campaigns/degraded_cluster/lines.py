@@ -78,11 +78,15 @@ WRONG_ADVICE = "unregister|Hanging|No problems:"
 OWN_ACLS = r"deny|^app:|^- |\.acls\.app"
 # Without a topic's configs, produce rates are sampled instead of being derived from the timestamps.
 RATES = r"(?i)BytesPerSecond|sampled|traffic|^(\d+ )?before |^after |its share"
+# Rates depend on the time of the run.
+TRAFFIC = r"(?i)traffic|last \d|--throughput"
 
 VIEWS = [
     Line("topics --list", never="no topics"),
     Line("topics list", DESCRIBE, "orders", never="There are no topics", sample="without any permission"),
     Line("topics list --sizes", DESCRIBE, "orders", sample="without Topic:DescribeConfigs"),
+    Line("topics list --traffic", DESCRIBE, "orders", varies=TRAFFIC),
+    Line("topics describe events --traffic", f"{CONFIGS} {READ}", "events", varies=TRAFFIC),
     Line("topics --describe --topic orders", CONFIGS, "orders"),
     Line("topics --describe --unavailable-partitions", CONFIGS, "events"),
     Line("topics describe --under-replicated-partitions", CONFIGS, "events"),

@@ -26,6 +26,7 @@ SIZES = {"small": (2, 4, 2), "large": (6, 330, 30)}
 BUDGETS = {
     "topics --list": 2,
     "topics list --sizes": 9,
+    "topics list --traffic": 13,
     "log-dirs --describe": 4,
     "brokers --output json": 8,
     "broker-api-versions": 3,

@@ -1,0 +1,132 @@
+"""Which batches of a topic to read, and the statistics of these batches. Everything here is pure."""
+
+from collections import Counter
+from collections.abc import Mapping
+from math import ceil
+from typing import NamedTuple
+
+from kcli.client.pipeline.decoding import Corrupt, OldMessageFormat, decompress_records, last_header, split_batches
+from kcli.commands.topics.traffic.rates import Log
+from kcli.errors import Failure
+from kcli_protocol.errors import Rejected
+from kcli_protocol.records import body
+from kcli_protocol.records.batch import CODECS, HEADER_SIZE, Header
+
+# Decoding more offsets of a topic would take long, and hardly change a percentile.
+MAX_OFFSETS = 100_000
+# Before compression. This is a quarter of the default batch.size of Java's producer.
+TINY_BATCH_BYTES = 4096
+
+
+class Percentiles(NamedTuple):
+    median: int
+    p99: int
+
+
+class CodecUse:
+    """The batches of one codec, and the bytes of their records before and after compression."""
+
+    def __init__(self) -> None:
+        self.batches = 0
+        self.plain_bytes = 0
+        self.stored_bytes = 0
+
+    @property
+    def ratio(self) -> float:
+        return self.plain_bytes / self.stored_bytes
+
+
+class BatchStatistics:
+    """Counts the batches that producers have sent. The size of a record is that of its key and value."""
+
+    def __init__(self) -> None:
+        self.read_bytes = 0
+        self.partitions: set[int] = set()
+        self.batch_sizes = Counter[int]()
+        self.record_counts = Counter[int]()
+        self.record_sizes = Counter[int]()
+        self.codecs: dict[str, CodecUse] = {}
+        self.producer_ids: set[int] = set()
+        self.batches_without_producer_id = 0
+        self.tiny_batches = 0
+        self.has_line_breaks = False
+
+    def add(self, partition: int, name: str, data: bytes, end: int) -> None:
+        """Count the fetched batches that begin before the offset `end`. Raises Failure."""
+        for header, batch in whole_batches(data, name):
+            # Compaction leaves batches with fewer records than their producer has sent.
+            if header.base_offset < end and not header.is_control and header.count > header.last_offset_delta:
+                try:
+                    self._add_batch(header, decompress_records(header.codec, batch[HEADER_SIZE:]))
+                except Rejected as error:
+                    raise Corrupt(f"The batch at offset {header.base_offset} of {name} is corrupt") from error
+                self.partitions.add(partition)
+
+    def _add_batch(self, header: Header, records: bytes) -> None:
+        for record in body.records(records, header):
+            value = record.value or b""
+            self.record_sizes[len(record.key or b"") + len(value)] += 1
+            self.has_line_breaks = self.has_line_breaks or b"\n" in value
+        self.batch_sizes[header.size] += 1
+        self.record_counts[header.count] += 1
+        self.tiny_batches += len(records) < TINY_BATCH_BYTES
+        use = self.codecs.setdefault(CODECS[header.codec], CodecUse())
+        use.batches += 1
+        use.plain_bytes += len(records)
+        use.stored_bytes += header.size - HEADER_SIZE
+        if header.producer_id < 0:
+            self.batches_without_producer_id += 1
+        else:
+            self.producer_ids.add(header.producer_id)
+
+    @property
+    def batches(self) -> int:
+        return self.batch_sizes.total()
+
+    @property
+    def are_tiny(self) -> bool:
+        return 2 * self.tiny_batches > self.batches
+
+    @property
+    def are_uncompressed(self) -> bool:
+        return "none" in self.codecs and 2 * self.codecs["none"].batches > self.batches
+
+
+def percentiles(counts: Counter[int]) -> Percentiles:
+    """Return the percentiles of at least one value."""
+    values = sorted(counts.elements())
+    return Percentiles(values[len(values) // 2], values[len(values) * 99 // 100])
+
+
+def whole_batches(data: bytes, name: str) -> list[tuple[Header, memoryview]]:
+    """Return the complete batches of a fetch response. Raises Failure."""
+    try:
+        last_header(memoryview(data))
+    except OldMessageFormat:
+        raise Failure(f"{name} has messages in a format from before Kafka 0.11, which has no batches") from None
+    return list(split_batches(memoryview(data), name))
+
+
+def bytes_per_offset(data: bytes, name: str) -> float:
+    """Return the mean size of the offsets in a fetch response; 0 if it has no complete batch. Raises Failure."""
+    headers = [header for header, _ in whole_batches(data, name)]
+    if not headers:
+        return 0
+    return sum(header.size for header in headers) / (headers[-1].next_offset - headers[0].base_offset)
+
+
+def busiest_partitions(logs: Mapping[int, Log], limit: int) -> dict[int, int]:
+    """Return how many of its newest offsets each of the busiest partitions has to offer.
+
+    These are the offsets of the period, so that earlier producers do not count. An idle topic offers all its offsets.
+    """
+    offsets = {index: log.offsets + log.growth for index, log in logs.items()}
+    if not any(offsets.values()):
+        offsets = {index: log.later.end - log.start for index, log in logs.items()}
+    return {index: count for index, count in Counter(offsets).most_common(limit) if count > 0}
+
+
+def offsets_to_read(offered: Mapping[int, int], offset_bytes: float, max_bytes: int) -> dict[int, int]:
+    """Reduce all partitions by the same factor, so that each keeps its weight and fills at most half of `max_bytes`."""
+    share = min(1, MAX_OFFSETS / sum(offered.values()), max_bytes / 2 / max(1, offset_bytes) / max(offered.values()))
+    return {index: ceil(count * share) for index, count in offered.items()}

@@ -1,0 +1,31 @@
+"""The part of `kcli topics list` that --traffic adds: columns, notes, JSON fields and an order."""
+
+from kcli.commands.topics.traffic import render
+from kcli.commands.topics.traffic.rate_queries import Traffic
+from kcli.commands.topics.views import ExtraColumns
+
+
+class TrafficListing:
+    def __init__(self, traffic: Traffic) -> None:
+        self.failures = traffic.failures
+        self._period = traffic.period
+        self._topics = traffic.topics
+        self._totals = {topic: topic_traffic.total() for topic, topic_traffic in traffic.topics.items()}
+
+    def sort_key(self, topic: str) -> tuple[float, float, float]:
+        """Order by bytes. A topic whose bytes are unknown still comes before the idle topics, if it gets records."""
+        total = self._totals[topic]
+        return total.bytes.best_bound, total.records.best_bound, total.current or 0
+
+    def columns(self) -> ExtraColumns:
+        return ExtraColumns(
+            headings=render.HEADINGS,
+            cells={topic: render.cells(total) for topic, total in self._totals.items()},
+            statuses={topic: render.topic_status(self._topics[topic], total) for topic, total in self._totals.items()},
+        )
+
+    def notes(self) -> list[str]:
+        return render.notes(self._period, (caveat for total in self._totals.values() for caveat in total.caveats))
+
+    def data(self, topic: str) -> dict[str, object]:
+        return render.topic_data(self._topics[topic], self._totals[topic])

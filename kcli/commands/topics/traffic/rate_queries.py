@@ -1,0 +1,184 @@
+"""Request what `rates` needs. Each step is one call for all partitions, and skips those that cannot need it."""
+
+from collections.abc import Collection, Iterable, Mapping
+from typing import NamedTuple
+
+from kcli.brokers.offered import real_failures
+from kcli.client.admin import Admin
+from kcli.client.model import ConfigResource, TopicPartition
+from kcli.client.model.groups import FailedItem
+from kcli.client.model.offsets import LogPosition, Lookup
+from kcli.client.model.results import broker_errors, successes
+from kcli.clock import wall_clock_ms
+from kcli.command_line import unknown
+from kcli.commands.topics.sizes import leader_bytes, positions, with_leaders
+from kcli.commands.topics.traffic import rates
+from kcli.commands.topics.traffic.rates import Log, LogSample, Period, Rates, Storage, TopicTraffic
+from kcli.errors import BrokerError, ConfigurationError
+from kcli.records.ranges.options import parse_time
+from kcli.topics.plan.internal_topics import POLICY
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
+
+DEFAULT_SINCE = "-1h"
+# Only a log that is seen to grow reveals that its producers send old timestamps.
+SAMPLE_MS = 2000
+# The least time that is allowed for a lookup to reach its broker.
+MIN_LOOKUP_MS = 250
+REMOTE_STORAGE = "remote.storage.enable"
+Logs = dict[TopicPartition, Log]
+
+
+class Traffic(NamedTuple):
+    """The traffic of topics in the asked period, and error messages for the failed lookups."""
+
+    period: Period
+    topics: Mapping[str, TopicTraffic]
+    failures: tuple[str, ...]
+
+
+def parse_since(text: str | None) -> int:
+    """Return the start of the period. Raises ConfigurationError."""
+    since_ms = parse_time(DEFAULT_SINCE if text is None else text)
+    if since_ms > wall_clock_ms() - rates.MIN_PERIOD_MS:
+        raise ConfigurationError(f"--since {text} is not at least a second ago", "For ten minutes, write --since 10m.")
+    return since_ms
+
+
+def query_traffic(admin: Admin, leaders: Mapping[TopicPartition, int | None], since_ms: int) -> Traffic:
+    """Return the rates of these partitions. It reads no records, and takes at least SAMPLE_MS."""
+    led, failed = with_leaders(leaders)
+    period, sample_ms, logs = _sample_logs(admin, led, since_ms, failed)
+    indexes: dict[str, list[int]] = {}
+    for topic, index in leaders:
+        indexes.setdefault(topic, []).append(index)
+    periods = {
+        topic: rates.covered_period(_of_topic(logs, topic, indexes[topic]).values(), period) for topic in indexes
+    }
+    _check_timestamps(admin, logs, periods, failed)
+    config_errors = _add_storage(admin, logs)
+    _add_producers(admin, logs)
+    topics = {}
+    for topic, covered in periods.items():
+        topic_logs = _of_topic(logs, topic, indexes[topic])
+        partitions = dict.fromkeys(indexes[topic], Rates())
+        partitions.update((index, rates.partition_rates(log, covered, sample_ms)) for index, log in topic_logs.items())
+        is_shortened = covered.start_ms > period.start_ms + period.slack_ms
+        topics[topic] = TopicTraffic(covered, is_shortened, partitions, topic_logs)
+    failures = (*unknown.error_lines(real_failures(admin, failed)), *unknown.unread_configs(config_errors))
+    return Traffic(period, topics, failures)
+
+
+def _of_topic(logs: Logs, topic: str, indexes: Iterable[int]) -> dict[int, Log]:
+    return {index: log for index in indexes if (log := logs.get(TopicPartition(topic, index)))}
+
+
+def _sample_logs(
+    admin: Admin, leaders: Mapping[TopicPartition, int], since_ms: int, failed: dict[FailedItem, BrokerError]
+) -> tuple[Period, int, Logs]:
+    """Return the period, the time between the two samples, and the logs whose leaders have responded."""
+    # The first call finds the silent brokers. It can take long, so it must not be part of a sample.
+    starts = positions(admin, leaders, EARLIEST, failed)
+    period = Period(since_ms, wall_clock_ms())
+    ends = positions(admin, starts, LATEST, failed)
+    sizes = leader_bytes(admin, {partition: leaders[partition] for partition in ends}, failed)
+    firsts = positions(admin, [partition for partition, end in ends.items() if end.offset], since_ms, failed)
+    if ends:
+        admin.pause(max(0, period.end_ms + SAMPLE_MS - wall_clock_ms()) / 1000)
+    sample_ms = max(SAMPLE_MS, wall_clock_ms() - period.end_ms)
+    later_ends = positions(admin, [partition for partition in ends if partition not in failed], LATEST, failed)
+    growing = [partition for partition, end in later_ends.items() if end.offset > ends[partition].offset]
+    later_sizes = leader_bytes(admin, {partition: leaders[partition] for partition in growing}, failed)
+    logs = {
+        partition: Log(
+            start=starts[partition].offset,
+            sample=LogSample(ends[partition].offset, sizes.get(partition)),
+            later=LogSample(later_end.offset, later_sizes.get(partition)),
+            first=_record(firsts.get(partition)),
+        )
+        for partition, later_end in later_ends.items()
+    }
+    return period, sample_ms, logs
+
+
+def _record(position: LogPosition | None) -> LogPosition | None:
+    return position if position and position.offset >= 0 else None
+
+
+def _check_timestamps(
+    admin: Admin, logs: Logs, periods: Mapping[str, Period], failed: dict[FailedItem, BrokerError]
+) -> None:
+    """Move each log's first record into its topic's period, and note the timestamps that would give a wrong rate."""
+    now_ms = wall_clock_ms()
+    times = {partition: _times_to_check(log, periods[partition.topic], now_ms) for partition, log in logs.items()}
+    lookups: set[Lookup] = {(partition, time_ms) for partition in times for time_ms in times[partition].values()}
+    results = admin.look_up_offsets(sorted(lookups)) if lookups else {}
+    for (partition, _), error in broker_errors(results).items():
+        failed[partition] = error
+        logs.pop(partition, None)
+    found = successes(results)
+    for partition, log in logs.items():
+        records = {name: _record(found[partition, time_ms]) for name, time_ms in times[partition].items()}
+        newer = records.get("newer")
+        logs[partition] = log._replace(
+            first=records.get("first", log.first),
+            has_old_timestamps=bool(log.growth and not records["recent"]),
+            has_future_timestamps=records.get("future") is not None,
+            tied_records=newer.offset - log.first.offset if log.first and newer and records["much newer"] else 0,
+        )
+    # Records that were produced while the lookups were under way only seem to be of the future.
+    horizon_ms = wall_clock_ms() + 2 * (wall_clock_ms() - now_ms) + MIN_LOOKUP_MS
+    suspects = {
+        partition: horizon_ms + periods[partition.topic].slack_ms
+        for partition, log in logs.items()
+        if log.has_future_timestamps
+    }
+    for partition, position in successes(admin.list_offsets(suspects) if suspects else {}).items():
+        logs[partition] = logs[partition]._replace(has_future_timestamps=position.offset >= 0)
+
+
+def _times_to_check(log: Log, period: Period, now_ms: int) -> dict[str, int]:
+    times = {}
+    if log.growth:
+        times["recent"] = max(0, period.end_ms - period.slack_ms)
+    if log.first is None:
+        return times
+    times["future"] = now_ms + period.slack_ms
+    first_ms = log.first.timestamp_ms
+    if first_ms < period.start_ms:
+        times["first"] = period.start_ms
+    elif log.growth or log.first.offset > log.start:
+        # A record that was ahead of its time is followed by many older ones.
+        times["newer"] = first_ms + 1
+        times["much newer"] = first_ms + period.slack_ms
+    return times
+
+
+def _add_storage(admin: Admin, logs: Logs) -> dict[str, BrokerError]:
+    """Add the configs to the logs with records in the period, and return the errors of those that are unknown."""
+    resources = [ConfigResource("topic", topic) for topic in sorted({topic for topic, _ in _active(logs)})]
+    try:
+        responses = admin.describe_configs(resources, [POLICY, REMOTE_STORAGE]) if resources else {}
+    except BrokerError as error:
+        responses = dict.fromkeys(resources, error)
+    storages = {}
+    for resource, configs in successes(responses).items():
+        values = {config.name: config.value or "" for config in configs}
+        storages[resource.name] = Storage("compact" in values.get(POLICY, ""), values.get(REMOTE_STORAGE) == "true")
+    for partition in _active(logs):
+        logs[partition] = logs[partition]._replace(storage=storages.get(partition.topic))
+    return real_failures(admin, {resource.name: error for resource, error in broker_errors(responses).items()})
+
+
+def _add_producers(admin: Admin, logs: Logs) -> None:
+    """Add the producers to the logs with records in the period. That needs Kafka 2.8, and the Read permission."""
+    active = _active(logs)
+    try:
+        producers = successes(admin.describe_producers(active)) if active else {}
+    except BrokerError:  # the rates then have the caveat UNKNOWN_PRODUCERS
+        producers = {}
+    for partition in active:
+        logs[partition] = logs[partition]._replace(producers=producers.get(partition))
+
+
+def _active(logs: Logs) -> Collection[TopicPartition]:
+    return [partition for partition, log in logs.items() if log.first]
