@@ -8,8 +8,7 @@ import pytest
 from confluent_kafka import Producer
 
 from kcli.clock import wall_clock_ms
-from tests.support.project.schemas import validate
-from tests.support.running.consoles import SCHEMAS
+from tests.support.project.schemas import validate_output
 from tests.support.servers import broker
 from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.workloads.clients import WAIT_S, create_topic
@@ -42,9 +41,10 @@ def kcli(node, line):
 
 
 def topics_of(node, line):
-    data = json.loads(kcli(node, f"topics {line} --json"))
-    validate(data, SCHEMAS / "topics.schema.json")
-    return {topic["topic"]: topic for topic in data["topics"]}
+    line = f"topics {line} --json"
+    output = kcli(node, line).decode()
+    validate_output(shlex.split(line), output)
+    return {topic["topic"]: topic for topic in json.loads(output)["topics"]}
 
 
 def test_the_list_has_the_rates_of_the_last_hour_unless_markers_or_timestamps_hide_them(node):
@@ -64,9 +64,8 @@ def test_the_list_has_the_rates_of_the_last_hour_unless_markers_or_timestamps_hi
 
     traffic = {name: topic["traffic"] for name, topic in topics_of(node, "list 'list-.*' --sort traffic").items()}
 
-    assert [(name, rates["recordsPerSecond"], rates["bytesPerSecond"]) for name, rates in traffic.items()][:1] == [
-        ("list-large", pytest.approx(1, rel=0.05), pytest.approx(1010, rel=0.05))
-    ]
+    assert [name for name in traffic if not traffic[name]["caveats"]] == ["list-large", "list-small", "list-empty"]
+    assert traffic["list-large"]["bytesPerSecond"] == pytest.approx(1010, rel=0.05)
     assert {name: (rates["recordsPerSecond"], rates["caveats"]) for name, rates in traffic.items()} == {
         "list-large": (pytest.approx(1, rel=0.05), []),
         "list-small": (pytest.approx(2, rel=0.05), []),
@@ -76,23 +75,23 @@ def test_the_list_has_the_rates_of_the_last_hour_unless_markers_or_timestamps_hi
     }
 
 
-def test_a_description_has_the_hot_partition_and_the_batches_of_each_producer(node):
+def test_a_description_has_the_hot_partitions_and_the_batches_of_each_producer(node):
     create_topic(node.bootstrap, "mixed", partitions=3)
     compressing = producer_of(node, compression_type="zstd", batch_num_messages=100, enable_idempotence=True)
     plain = producer_of(node, batch_num_messages=10, enable_idempotence=True)
     fill_two_hours(compressing, "mixed", b"a" * 200, partition=0, step_ms=250)
-    fill_two_hours(plain, "mixed", b"a" * 500, partition=1, step_ms=10_000)
+    fill_two_hours(plain, "mixed", b"a" * 300, partition=1, step_ms=10_000)
 
     topic = topics_of(node, "describe mixed --traffic")["mixed"]
 
     assert [(data["traffic"]["recordsPerSecond"], data["traffic"]["hot"]) for data in topic["partitions"]] == [
         (pytest.approx(4, rel=0.05), True),
-        (pytest.approx(0.1, rel=0.05), False),
+        (pytest.approx(0.1, rel=0.05), True),  # by its bytes, which are not compressed
         (0, False),
     ]
     batches = topic["batches"]
     assert batches["recordsPerBatch"] == {"median": 100, "p99": 100}
-    assert batches["recordBytes"] == {"median": 200, "p99": 500}
+    assert batches["recordBytes"] == {"median": 200, "p99": 300}
     assert (batches["producerIds"], batches["batchesWithoutProducerId"], batches["partitions"]) == (2, 0, [0, 1])
     assert batches["codecs"]["none"] == {"batches": pytest.approx(36, abs=1), "ratio": 1}
     assert batches["codecs"]["zstd"]["ratio"] > 10

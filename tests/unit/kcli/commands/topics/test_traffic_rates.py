@@ -64,10 +64,10 @@ class SteadyLog:
     def describe_log_dirs(self, brokers):
         self.now_ms += self.call_ms
         size = (self.end() - self.first_kept) * RECORD_BYTES + self.dead_bytes
-        return {1: (LogDirectory("/data", None, (StoredReplica(*PARTITION, size, 0, False),)),)}
+        return {1: (LogDirectory("/data", 0, (StoredReplica(*PARTITION, size, 0, False),)),)}
 
     def describe_configs(self, resources, names):
-        return {resources[0]: tuple(ConfigEntry(name, value) for name, value in self.configs.items())}
+        return {resources[0]: tuple(ConfigEntry(name, value, "DEFAULT_CONFIG") for name, value in self.configs.items())}
 
     def describe_producers(self, partitions):
         return {PARTITION: self.producers}
@@ -94,7 +94,7 @@ def producer(coordinator_epoch, last_timestamp_ms, start=None):
     [
         pytest.param({}, PERIOD_MS, id="steady"),
         pytest.param({"age_ms": 20_000}, 20_000, id="new"),
-        pytest.param({"age_ms": 20_000, "call_ms": 700}, 20_700, id="new and distant"),
+        pytest.param({"age_ms": 40_000, "call_ms": 900}, 40_900, id="new and distant"),
         pytest.param({"start": 8000}, 20_000, id="short retention"),
         pytest.param({"start": 8000, "dead_bytes": 800_000}, 20_000, id="purged in the period"),
         pytest.param({"start": 5000, "dead_bytes": 500_000}, PERIOD_MS, id="purged before the period"),
