@@ -60,11 +60,12 @@ def runs_of(stage: Stage, row: ListedPrompt) -> Iterator[tuple[str, Run, str]]:
 
 
 def treatment(run: Run) -> str:
+    # As Kafka's tool does, the removal of ACLs prints its question even if it cannot read an answer.
+    if run.code and not run.changes and re.search("--yes|--force", run.output):
+        return NEEDS_YES
     if PROMPT in run.steps:
         return ASKS
-    if run.changes:
-        return PROCEEDS
-    return NEEDS_YES if run.code and re.search("--yes|--force", run.output) else f"nothing happens: {run.output}"
+    return PROCEEDS if run.changes else f"nothing happens: {run.output}"
 
 
 def main() -> int:
