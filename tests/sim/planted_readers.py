@@ -27,6 +27,14 @@ READER_BUGS = (
         "after a log has lost its last records, a group silently skips those that replace them",
     ),
     (
+        "a-former-leader-is-believed",
+        "former",
+        "kcli/client/consumer/partition_index.py",
+        "return NO_EPOCH < leader_epoch < self.committed_epoch and not self.has_foreign_epoch",
+        "return False",
+        "a leader that is cut off from the controller resets a group, which skips or repeats records",
+    ),
+    (
         "a-commit-by-name-has-no-epoch",
         "reader",
         "kcli/client/consumer/group/effect_runner.py",

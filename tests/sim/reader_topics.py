@@ -41,10 +41,13 @@ class Topics:
         assert (await self._call(ApiKey.CREATE_TOPICS, request)).topics[0].error_code == ErrorCode.NONE
         self.logs |= {TopicPartition(name, index): [] for index in range(partitions)}
 
-    async def recreate(self, name: str) -> None:
-        """Delete a topic, and create it again with as many partitions."""
+    async def delete(self, name: str) -> None:
         request = DeleteTopicsRequest([DeleteTopicState(name)], timeout_ms=5000)
         assert (await self._call(ApiKey.DELETE_TOPICS, request)).responses[0].error_code == ErrorCode.NONE
+
+    async def recreate(self, name: str) -> None:
+        """Delete a topic, and create it again with as many partitions."""
+        await self.delete(name)
         await self.create(name, sum(partition.topic == name for partition in self.logs))
 
     async def add_topic(self) -> None:

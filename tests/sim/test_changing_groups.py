@@ -23,6 +23,7 @@ WAITING = (
     "Kafka aborts a transaction soon after its timeout. "
     "From Kafka 3.0, look for the state Ongoing in: kcli transactions list"
 )
+NEW = TopicPartition("new", 0)
 EVERY_RECORD = record_filter(texts=["x"])
 manners = pytest.mark.parametrize("manner", MANNERS[1:], ids=["range", "cooperative", "consumer"])
 
@@ -257,6 +258,37 @@ async def test_a_member_that_ends_before_its_topic_exists_fails_and_says_how_to_
     await cluster.topics.append(TopicPartition("new", 0), 5)
     run = await cluster.consume(manner, "new", "t", from_beginning=True)
     assert (run.exit_code, run.lines) == (0, cluster.log("new"))
+
+
+@manners
+async def test_a_member_that_may_create_its_topic_leaves_an_offset_for_the_next_run(manner):
+    cluster = await Cluster().start()
+    cluster.may_create_topics = True
+    configs = manner | {"auto.offset.reset": "latest"}
+    assert (await cluster.consume(configs, "new", timeout_ms=1_000)).exit_code == 0
+    cluster.topics.logs[NEW] = []
+    await cluster.topics.append(NEW, 5)
+    assert (await cluster.consume(configs, "new", timeout_ms=1_000)).lines == cluster.log("new")
+
+
+async def test_a_member_prints_the_records_that_reach_its_created_topic_before_it_has_joined():
+    cluster = await Cluster().start(join_delay_ms=3_000)
+    cluster.may_create_topics = True
+    member = asyncio.ensure_future(cluster.consume({"auto.offset.reset": "latest"}, "new"))
+    cluster.topics.logs[NEW] = []
+    await after(1.5, cluster.topics.append(NEW, 5))
+    assert (await member).lines == cluster.log("new")
+
+
+@manners
+async def test_a_member_whose_topic_was_deleted_ends_without_an_error(manner):
+    cluster = await Cluster().start()
+    member = asyncio.ensure_future(cluster.consume(manner | {"auto.offset.reset": "latest"}, "t"))
+    await after(7, cluster.topics.append(TopicPartition("t", 0), 5))
+    await after(0.1, cluster.topics.delete("t"))
+    run = await member
+    assert (run.exit_code, len(run.lines)) == (0, 5)
+    assert not [notice for notice in run.notices if "group g" in notice]
 
 
 @pytest.mark.parametrize("configs", [{}, {"auto.offset.reset": "latest", "enable.auto.commit": "false"}])

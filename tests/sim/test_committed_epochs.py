@@ -7,20 +7,16 @@ from itertools import product
 
 import pytest
 
-from kcli.client.consumer.group import group_requests
 from kcli.client.consumer.group.effect_runner import CONFIRMED_MS
-from kcli.client.consumer.group.group_configs import GroupConfig
-from kcli.client.consumer.read_log import OffsetOrigin
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import Stopped
 from kcli.cluster.faults import Fault
 from kcli.cluster.local_cluster import LocalCluster
 from kcli_protocol.api_keys import ApiKey
 from kcli_server.local_control.interceptor import Interceptor
-from tests.sim.group_cluster import Cluster, after
+from tests.sim.group_cluster import T0, Cluster, after
 from tests.sim.reader_world import CLASSIC, COMMITS_BY_NAME, MANNERS
 
-T0 = TopicPartition("t", 0)
 RARE_COMMITS = {"auto.commit.interval.ms": "600000"}
 NO_TOPIC_IDS = COMMITS_BY_NAME | {ApiKey.METADATA: 9}  # before Kafka 2.8
 BY_ID_AND_BY_NAME = pytest.mark.parametrize("versions", [{}, COMMITS_BY_NAME], ids=["by id", "by name"])
@@ -37,19 +33,6 @@ class EpochCluster(Cluster):
     def epoch_at(self, offset):
         return self.topics.epoch_of[self.log("t")[offset]]
 
-    async def commit(self, offset, epoch, partitions=(T0,)):
-        """Commit as another client."""
-        await self.consume(CLASSIC, "none", timeout_ms=100)  # creates __consumer_offsets
-        offsets, origins = dict.fromkeys(partitions, offset), dict.fromkeys(partitions, OffsetOrigin(epoch=epoch))
-        request = group_requests.offset_commit_request(GroupConfig("g"), group_requests.MemberEpoch(), offsets, origins)
-        assert not any(group_requests.commit_errors(await self._call(ApiKey.OFFSET_COMMIT, 9, request)).values())
-
-    async def committed(self, partition=T0):
-        """Return the group's offset and its leader epoch."""
-        request = group_requests.offset_fetch_request(GroupConfig("g"), [partition])
-        (entry,) = (await self._call(ApiKey.OFFSET_FETCH, 7, request)).topics[0].partitions
-        return entry.committed_offset, entry.committed_leader_epoch
-
     @contextmanager
     def faults(self, directory):
         """Yield a function that adds a fault."""
@@ -62,11 +45,6 @@ class EpochCluster(Cluster):
         with closing(Interceptor(str(directory), self.nodes[0].broker, None)) as interceptor:
             self.nodes[0].intercept_clients(interceptor.intercept)
             yield add
-
-    async def _call(self, api_key, version, request):
-        client = self.nodes.client(0)
-        client.use(api_key, version)
-        return await client.call(api_key, request)
 
 
 def loss_error(lost, committed):

@@ -11,6 +11,7 @@ from collections.abc import Callable
 
 from tests.sim import (
     beside_world,
+    former_leader_world,
     group_world,
     quorum_world,
     raft_lives,
@@ -73,6 +74,10 @@ def _reader(seed: int, _: float, trace: Trace) -> Tally:
     return Tally(1, report.records, report.records, report.crashes, faults=report.signals + report.left)
 
 
+def _former(seed: int, _: float, trace: Trace) -> Tally:
+    return former_leader_world.run(seed, trace)
+
+
 def _slow(seed: int, _: float, trace: Trace) -> Tally:
     report = slow_reader_world.run(seed, trace)
     return Tally(1, report.records, report.whole, faults=report.changes)
@@ -123,15 +128,16 @@ KINDS: dict[str, Callable[[int, float, Trace], Tally]] = {
     "txn": _txn,
     "broker": _broker,
     "reader": _reader,
+    "former": _former,
     "slow": _slow,
     "update": _update,
 }
-# The kinds for 18 consecutive seeds. Simulations of complete nodes cost ten times as much as those of a bare core, but
+# The kinds for 19 consecutive seeds. Simulations of complete nodes cost ten times as much as those of a bare core, but
 # find bugs that only complete nodes have; they take over 90% of the time.
 MIX = (
     *("replica", "replicated", "raft", "replica", "reassign", "quorum", "group"),
     *("beside", "replica", "replicated", "txn", "replica", "raft", "broker"),
-    *("reader", "update", "share", "slow"),
+    *("reader", "update", "share", "slow", "former"),
 )
 
 

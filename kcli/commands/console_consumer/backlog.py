@@ -1,6 +1,7 @@
 """Where a group member stops with `--until latest`: at the end offset that each partition had when it was assigned."""
 
 from collections.abc import Mapping
+from itertools import filterfalse
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.consumer.fetcher import Fetcher
@@ -22,7 +23,8 @@ class Backlog:
     def look_up_ends(self) -> float:
         """Request the end offsets that are still unknown; return when to call this again, in ms. Raises Failure."""
         if len(self._member.seen) > len(self._lookups):
-            new_partitions = self._member.seen - self._lookups.keys()
+            # A former leader would report an old end.
+            new_partitions = [*filterfalse(self._fetcher.doubts_leader, self._member.seen - self._lookups.keys())]
             lookup = self._fetcher.start_lookup(dict.fromkeys(new_partitions, LATEST))
             self._lookups |= dict.fromkeys(new_partitions, lookup)
             self._incomplete.append(lookup)

@@ -110,7 +110,7 @@ PARTS = {
     **split("moves-maintenance", 3, campaign("reassignments --only maintenance {shard}", 4)),
     "moves-reports": campaign("reassignments --only reports", 2),
     "moves-guard": campaign("reassignments --only guard", 1),
-    # The same holds for the 18 entries of the simulator's mix of worlds.
+    # The same holds for the 19 entries of the simulator's mix of worlds.
     **split("sim-worlds", 5, ReleasePart("python -m tests.sim --seeds 2000 {shard}", 4)),
     "chaos-faults": campaign(f"chaos --seconds 540 {CHAOS_SEED}", 11),
     "chaos-cloning": campaign(f"chaos.cloning --seed {FIRST_SEED}", 6),

@@ -231,6 +231,15 @@ def test_read_only_context_allows_consuming_but_no_topic_or_group_creation(kcli,
     assert contents(node) == before
 
 
+@pytest.mark.long
+def test_a_member_creates_its_topic_unless_the_context_is_protected(kcli):
+    member = "console-consumer --group creating --timeout-ms 1 --yes --topic"
+    assert kcli(f"{member} created-by-member").code == 0
+    kcli("context set prod --protected")
+    kcli(f"{member} awaited-by-member")
+    assert [name for name in kcli("topics --list").out.split() if "by-member" in name] == ["created-by-member"]
+
+
 def test_read_only_rejection_comes_before_the_plan_and_the_prompt(kcli):
     kcli("topics create --topic asked")
     kcli("context set prod --read-only")

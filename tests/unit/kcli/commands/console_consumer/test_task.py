@@ -91,6 +91,19 @@ def test_topics_are_created_and_internal_topics_included_only_on_request():
 
 
 @pytest.mark.parametrize(
+    ("line", "creates"),
+    [
+        ("console-consumer --topic t --group g", True),
+        ("console-consumer --topic t --group g --until latest", False),
+        ("console-consumer --include t --group g", False),
+        ("consume t -g g", False),
+    ],
+)
+def test_only_kafkas_syntax_lets_a_member_create_the_topic_that_it_would_wait_for(line, creates):
+    assert plan_task(parse_request(line), Connection((), {}), "g", Presentation()).selection.create is creates
+
+
+@pytest.mark.parametrize(
     ("options", "warns"),
     [("", False), ("--last 1", True), ("--grep a", True), ("--last 1 --isolation-level read_uncommitted", False)],
 )
