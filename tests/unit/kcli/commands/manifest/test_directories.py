@@ -18,6 +18,7 @@ TWO_TEAMS = """topic billing.due 1:1:1
     topic billing.paid 1:1:1
     topic shop.carts 1:1:1 1:1:1
     topic shop.clicks 1:1:1 1:1:1"""
+BASE = "defaults: {partitions: 1}\ntopics: {a: {}, b: {retention.ms: 1d}}"
 PLACES = re.compile(r"(\S+), line (\d+): the default (\w+): \d+ would also apply to (.+) of (\S+), line (\d+)\.")
 
 
@@ -110,7 +111,7 @@ def test_two_exports_do_not_change_each_others_topics_and_can_be_fixed_as_the_gu
     assert (code, partition_counts(place)) == (1, before)
     assert (
         "kafka/shop.yaml, line 3: the default partitions: 2 would also apply to billing.due, billing.paid of "
-        "kafka/billing.yaml, line 3. Apply each file separately, or specify the partitions of these topics."
+        "kafka/billing.yaml, line 3. To exempt these topics, specify the partitions of each."
     ) in error
 
     write_directory(place, billing=export(place, "billing").replace("partitions: 1", "partitions: 2"))
@@ -194,6 +195,31 @@ def test_the_defaults_of_a_further_argument_with_topics_change_no_existing_topic
     write_directory(place, shared="defaults: {partitions: 5}")
     assert place.manifest("apply", "kafka/base.yaml", "kafka/prod.yaml", "kafka/shared.yaml", "--yes")[2] == 0
     assert partition_counts(place)["shop.carts"] == 5
+
+
+@pytest.mark.parametrize(
+    ("advice", "fixed_files", "counts"),
+    [
+        ("specify the partitions of each", {"base": BASE.replace("a: {}", "a: {partitions: 2}")}, {"a": 2, "b": 3}),
+        (
+            "move it to a last file without topics",
+            {"prod": "topics: {b: {retention.ms: 7d}}", "shared": "defaults: {partitions: 3}"},
+            {"a": 3, "b": 3},
+        ),
+    ],
+)
+def test_the_advice_for_the_default_of_an_overlay_keeps_what_the_overlay_has_set(place, advice, fixed_files, counts):
+    overlay = "defaults: {partitions: %d}\ntopics: {b: {retention.ms: 7d}}"
+    write_directory(place, base=BASE, prod=overlay % 2)
+    assert place.manifest("apply", "kafka/base.yaml", "kafka/prod.yaml", "--yes")[2] == 0
+    write_directory(place, prod=overlay % 3)
+    _, error, code = place.manifest("apply", "kafka/base.yaml", "kafka/prod.yaml", "--yes")
+    assert (code, advice in error, "separately" in error) == (1, True, False)
+
+    write_directory(place, **fixed_files)
+    paths = [f"kafka/{name}.yaml" for name in sorted({"base", "prod", *fixed_files})]
+    assert place.manifest("apply", *paths, "--yes")[2] == 0
+    assert (partition_counts(place), place.script.world.configs["b"]["retention.ms"]) == (counts, "604800000")
 
 
 def test_an_overlay_with_topics_creates_the_topics_of_its_base_and_can_be_repeated(place):
