@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from kcli.command_line import options, suggestions
+from kcli.command_line import options, prompts, suggestions
 from kcli.command_line.confirmation import Prompt, may_proceed
 from kcli.doctor.model import Finding
 from kcli.doctor.render import finding_lines
@@ -16,7 +16,8 @@ def require_terminal() -> None:
     """Check that there is a terminal to prompt the user on. Raises UsageError."""
     if PROMPT.lacks_yes:
         raise UsageError(
-            "--fix needs confirmation for each command, but there is no terminal.", "Add --yes, or omit --fix."
+            "--fix needs confirmation for each command, but there is no terminal.",
+            prompts.with_reason("Add --yes, or omit --fix."),
         )
 
 

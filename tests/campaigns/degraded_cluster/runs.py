@@ -10,7 +10,7 @@ from kcli_protocol.messages.create_acls import CreateAclsRequest
 from tests.campaigns.degraded_cluster import cluster, lines
 from tests.campaigns.degraded_cluster.permissions import PRINCIPAL, UNRESTRICTED, checked_for
 from tests.campaigns.interrupted_changes.runs import PROMPT, in_fork
-from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Shell, Site
+from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Site
 from tests.campaigns.interrupted_changes.wire import KafkaRequest
 from tests.support.fake_brokers.managed_services import ACL_APIS, SERVICES, respond_to_acl_request
 
@@ -108,7 +108,7 @@ class Stage:
         text = self._expand(line.text)
         if form == JSON:
             text += f" --output json > {OUTPUT_FILE}"
-        site.shell = Shell.SCRIPT if form == SCRIPT_ON_TERMINAL else Shell.NONE
+        site.is_in_script = form == SCRIPT_ON_TERMINAL
         result = site.run(text, home, observer, is_typed=form in (TYPED, SCRIPT_ON_TERMINAL))
         site.wait(_call(lagging_node.catch_up))
         facts = self._facts()

@@ -17,7 +17,6 @@ import socket
 import sys
 import termios
 import traceback
-from enum import Enum, auto
 from typing import NamedTuple
 
 from kcli import cli
@@ -33,15 +32,6 @@ CRASHED = 99
 COMMAND_TIMEOUT_S = 120
 # The most that the cluster's clock advances for a sleep of the command: an idle simulation costs time, too.
 MAX_CATCH_UP_S = 2.0
-
-
-class Shell(Enum):
-    """What starts a command on a terminal."""
-
-    # The command leads the terminal's session, as under `ssh -t`.
-    NONE = auto()
-    INTERACTIVE = auto()
-    SCRIPT = auto()
 
 
 class Result(NamedTuple):
@@ -91,7 +81,7 @@ class Site:
         ]
         self.cluster = self.clusters[0]
         self.unplugged = set()
-        self.shell = Shell.NONE
+        self.is_in_script = False  # otherwise a command on a terminal leads its session
         self._running = []
 
     def close(self):
@@ -272,17 +262,10 @@ def _read(descriptor):
         return b""
 
 
-def _start_from(shell, terminal):
-    """Continue in a child, as the command of a shell does. This process waits for it, and exits with its code."""
-    if shell is Shell.NONE:
-        return
+def _continue_in_child():
+    """Continue in a child, as the command of a script does. This process waits for it, and exits with its code."""
     if pid := os.fork():
         os._exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
-    if shell is Shell.INTERACTIVE:
-        os.setpgid(0, 0)
-        handler = signal.signal(signal.SIGTTOU, signal.SIG_IGN)
-        os.tcsetpgrp(terminal, os.getpid())
-        signal.signal(signal.SIGTTOU, handler)
 
 
 def _become_command(site, line, home, output):
@@ -294,7 +277,8 @@ def _become_command(site, line, home, output):
         if os.isatty(output):  # noqa: TID251
             os.setsid()
             fcntl.ioctl(output, termios.TIOCSCTTY, 0)
-            _start_from(site.shell, output)
+            if site.is_in_script:
+                _continue_in_child()
         source = output if os.isatty(output) and not input_file else os.open(input_file or os.devnull, os.O_RDONLY)  # noqa: TID251
         results = os.open(output_file, os.O_WRONLY | os.O_CREAT | os.O_TRUNC) if output_file else output
         for descriptor, target in ((source, 0), (results, 1), (output, 2)):

@@ -19,7 +19,7 @@ from tests.campaigns.degraded_cluster.runs import adopt_clock, final_screen
 from tests.campaigns.interrupted_changes.clock import CLOCK
 from tests.campaigns.interrupted_changes.cluster import Layout
 from tests.campaigns.interrupted_changes.runs import in_fork
-from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Shell, Site
+from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, CONTEXT, Observer, Site
 from tests.campaigns.interrupted_changes.wire import KafkaRequest
 from tests.campaigns.last_release import outcomes, plays
 from tests.campaigns.last_release.differences import CRASH, Difference
@@ -33,7 +33,6 @@ LAYOUT = Layout(brokers=3, has_registry=True)
 SETTLE_S = 1
 # A write rate is a size divided by an age. At this age of the logs, the seconds that a run takes hardly count.
 LOG_AGE_S = 210
-SHELLS = {Caller.TYPED: Shell.INTERACTIVE, Caller.SCRIPT: Shell.SCRIPT}
 ERRORS_FILE = "errors.txt"
 # How often these are sent depends on the timing, and they change nothing that lasts.
 MEMBERSHIP = ("JoinGroup", "SyncGroup", "LeaveGroup", "Heartbeat", "ShareFetch", "ShareAcknowledge", "Telemetry")
@@ -133,7 +132,7 @@ class Stage(Site):
             self.require([play.preparation], home)
             self.pass_time(SETTLE_S)
         (home / ERRORS_FILE).write_text("")
-        self.shell = SHELLS.get(play.line.caller, Shell.NONE)
+        self.is_in_script = play.line.caller is Caller.SCRIPT
         recorder = Recorder(self.cluster[0].broker)
         text = shlex.join(play.line.words) + (f" < {play.input_file}" if play.input_file else "")
         result = self.run(text, home, recorder, is_typed=play.line.is_terminal)

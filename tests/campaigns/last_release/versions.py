@@ -59,8 +59,6 @@ class Caller(Enum):
     PIPE = ""
     TYPED = "  # typed on a terminal"
     SCRIPT = "  # from a script on a terminal"
-    # As under `ssh -t` or `docker exec -it`.
-    ONLY_COMMAND = "  # as the only command on a terminal"
 
 
 class Line(NamedTuple):

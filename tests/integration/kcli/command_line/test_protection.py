@@ -27,7 +27,10 @@ from tools.reference import command_contexts
 
 READ_ONLY = "The cluster of context 'prod' is read-only. To allow changes: kcli context set prod --writable\n"
 NEEDS_YES = "The cluster of context 'prod' is protected. To change it without a terminal, add --yes.\n"
-QUESTION = "The cluster of context 'prod' is protected.\nTo change it, type the name of the context: "
+QUESTION = (
+    "The cluster of context 'prod' is protected.\nTo skip this prompt, add --yes.\n"
+    "To change it, type the name of the context: "
+)
 # With these configs an idle cluster appends no no-op records to its metadata log.
 QUIET = {
     "metadata.max.idle.interval.ms": "0",

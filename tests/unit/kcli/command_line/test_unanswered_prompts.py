@@ -91,6 +91,7 @@ def test_a_ci_job_does_not_wait_for_a_required_confirmation(line, option, script
     _, err, code = run(line.split(), script.world, tmp_path)
 
     assert (f"add {option}." in err, keyboard.waits_s, code, script(LISTS)) == (True, [], 1, before)
+    assert "kcli does not use the terminal while the variable CI is set." in err
 
 
 def test_an_unclear_reply_repeats_the_question_with_the_same_limit(script, tmp_path, monkeypatch):
