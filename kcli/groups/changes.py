@@ -14,6 +14,7 @@ from kcli.client.model import ZERO_ID, TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.errors import BrokerError
 from kcli.groups.render import resets as render
+from kcli.report import printable
 from kcli_protocol.errors import ErrorCode
 
 Item = TypeVar("Item")
@@ -63,7 +64,7 @@ class GroupOffsets(ClusterResources[GroupPartition, Value]):
 
     def name(self, key: GroupPartition) -> str:
         group, partition = key
-        return f"the offset of group {group} in {partition}"
+        return f"the offset of group {printable(group)} in {partition}"
 
     def topic(self, key: GroupPartition) -> str:
         return key[1].topic

@@ -28,12 +28,17 @@ def loads(text: bytes) -> JsonValue:
     value: JsonValue = orjson.loads(text)  # also the stricter of the two parsers
     if isinstance(value, dict) and _EXACT_TYPES.issuperset(map(type, value.values())):
         return value
-    if _LONG_NUMBER in text.translate(_DIGITS_TO_ZEROS):
+    if has_long_number(text):
         try:
             value = json.loads(text, parse_float=_fraction)
         except RecursionError as error:
             raise ValueError("it is nested too deeply") from error
     return value
+
+
+def has_long_number(text: bytes) -> bool:
+    """Return whether JSON text may have a number with more digits than a double."""
+    return _LONG_NUMBER in text.translate(_DIGITS_TO_ZEROS)
 
 
 def dumps(value: JsonValue) -> bytes:

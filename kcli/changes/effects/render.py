@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Mapping
 from kcli.changes.effects import amounts
 from kcli.changes.effects.plan import Effect, Losses, total
 from kcli.errors import few_of
+from kcli.report import printable
 from kcli.text.units import UNLIMITED_MS, count_of, format_config_duration, format_size
 
 MAX_NAMED = 10  # topics in one line
@@ -102,7 +103,7 @@ def unread_records(unread: Mapping[str, int | None], *, is_estimated: bool, is_c
     """Return how many of the lost records each group has not read, the largest number first. None is unknown."""
     behind = sorted(((count, group) for group, count in unread.items() if count), key=lambda pair: -pair[0])
     about = "about " if is_estimated else ""
-    lines = [f"Group {group} has not read {about}{count} of these records." for count, group in behind]
+    lines = [f"Group {printable(group)} has not read {about}{count} of these records." for count, group in behind]
     if others := [group for _, group in behind[MAX_GROUP_LINES:]]:
         lines[MAX_GROUP_LINES:] = [f"{_groups_have(others)} not read some of them either."]
     if unknown := [group for group, count in unread.items() if count is None]:
@@ -119,7 +120,8 @@ def consumers(groups: Collection[str], *, is_complete: bool) -> list[str]:
 
 
 def _groups_have(groups: Collection[str]) -> str:
-    return f"Group {few_of(groups)} has" if len(groups) == 1 else f"The groups {few_of(groups)} have"
+    names = printable(few_of(groups))
+    return f"Group {names} has" if len(groups) == 1 else f"The groups {names} have"
 
 
 def _unseen_groups(seen: Collection[str]) -> str:

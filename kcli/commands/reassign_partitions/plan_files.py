@@ -1,5 +1,6 @@
 """Read and write plan files."""
 
+import os
 import sys
 from collections.abc import Mapping
 from contextlib import suppress
@@ -7,7 +8,7 @@ from typing import Any
 
 from kcli.client.model.moves import ReassignmentPlan
 from kcli.errors import ConfigurationError, Failure
-from kcli.files import documents
+from kcli.files import atomic_writes, documents
 from kcli.printing import print_message
 from kcli.reassignments import render
 from kcli.reassignments.rules.documents import parse_plan
@@ -71,8 +72,13 @@ def _from_plan_on(text: bytes, name: str) -> bytes:
 
 def write_plan(path: str, plan: ReassignmentPlan) -> None:
     """Write a reassignment plan to a file. Raises Failure."""
+    text = render.plan_file(plan)
+    is_stream = path.startswith("/dev/") or (os.path.exists(path) and not os.path.isfile(path))
     try:
-        with open(path, "w", encoding="utf-8", newline="\n") as file:
-            file.write(render.plan_file(plan))
+        if is_stream:
+            with open(path, "w", encoding="utf-8", newline="\n") as file:
+                file.write(text)
+        else:
+            atomic_writes.replace_file(path, text)
     except OSError as error:
         raise Failure(f"Unable to write file {path}", f"{error.strerror}.") from error

@@ -14,6 +14,9 @@ LF = "lf"
 CRLF = "crlf"
 ENDINGS = (LF, CRLF)
 MAX_LINE_BYTES = 1 << 30
+# A line of JSON has escapes or base64, and a decoded form that repeats the names of all fields.
+TEXT_BYTES_PER_BYTE = 16
+MARGIN_BYTES = 16 << 20
 KEEP = "To keep all bytes unchanged: --reader-property line.ending=lf"
 MARKS = (codecs.BOM_UTF8, codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 LONGEST_MARK = max(map(len, MARKS))
@@ -22,18 +25,22 @@ LONGEST_MARK = max(map(len, MARKS))
 class LineSplitter:
     """Splits input into lines.
 
-    ending     one of ENDINGS, or None to split as Java does
-    delimiter  what ends a line instead
-    notice     a message for the user about the input
+    ending       one of ENDINGS, or None to split as Java does
+    delimiter    what ends a line instead
+    max_request  the producer's max.request.size, which limits how much of one line is read
+    notice       a message for the user about the input
     """
 
-    def __init__(self, ending: str | None, delimiter: bytes | None = None) -> None:
+    def __init__(self, ending: str | None, delimiter: bytes | None = None, max_request: int = MAX_LINE_BYTES) -> None:
         if ending not in (None, *ENDINGS):
             raise ConfigurationError(f"Invalid value {ending} for line.ending: expected lf or crlf")
         if ending and delimiter:
             raise ConfigurationError("--delimiter and line.ending both specify a line end", "Use only one of them.")
         self._ending = LF if delimiter else ending
         self._delimiter = delimiter or b"\n"
+        self._max_request = max_request
+        self._max_line = min(TEXT_BYTES_PER_BYTE * max_request + MARGIN_BYTES, MAX_LINE_BYTES)
+        self._line_count = 0
         self.notice: str | None = None
         # The first bytes, while they may be part of a byte order mark.
         self._start: bytes | None = b"" if self._ending != LF else None
@@ -73,6 +80,7 @@ class LineSplitter:
             lines[0] = b"".join([*self._rest, lines[0]])
             self._rest = []
             self._rest_size = 0
+            self._line_count += len(lines)
         decided_size = max(len(last) - len(self._delimiter) + 1, 0)
         self._undecided = last[decided_size:]
         self._keep(last[:decided_size])
@@ -89,8 +97,12 @@ class LineSplitter:
         if piece:
             self._rest.append(piece)
             self._rest_size += len(piece)
-        if self._rest_size > MAX_LINE_BYTES:
-            raise Failure(f"A line has more than {MAX_LINE_BYTES} bytes")
+        if self._rest_size > self._max_line:
+            raise Failure(
+                f"Line {self._line_count + 1} has no end after {self._max_line} bytes, "
+                f"and max.request.size is {self._max_request} bytes",
+                "Put each record on its own line, or specify what separates them with --delimiter.",
+            )
 
     def _strip_byte_order_mark(self, piece: bytes) -> bytes:
         if piece.startswith(codecs.BOM_UTF8):

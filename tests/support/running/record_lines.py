@@ -18,7 +18,7 @@ def consumed_lines(records, schemas=None, **formats):
 def produced_records(lines, options, registry_url=""):
     """Return the records that the producer makes of lines of JSON, and its warnings."""
     connection = Connection((), {"schema.registry.url": registry_url})
-    parser = read_line_format(parse_request(f"produce t --input json {options}"), connection).parser
+    parser = read_line_format(parse_request(f"produce t --input json {options}"), connection, 1 << 20).parser
     records = [parser.parse(line, number) for number, line in enumerate(lines, 1)]
     return records, [warning for record in records for warning in record.warnings]
 

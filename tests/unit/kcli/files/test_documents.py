@@ -100,6 +100,9 @@ def test_document_encoding_is_detected(encoding: str) -> None:
     [
         (" ", "It is empty."),
         ('{"deleted": ["a",]}', "There is an extra comma."),
+        ('```json\n{"deleted": []}\n```', "Remove the ``` lines, which are Markdown code fences."),
+        ('The plan:\n```\n{"deleted": []}\n```', "Remove the ``` lines, which are Markdown code fences."),
+        ('{"deleted": ["```",]}', "There is an extra comma."),
         ('{"deleted": ["a"],}', "There is an extra comma."),
         ('{"deleted": ["a"] // later\n}', "JSON has no comments: remove them."),
         ("# mine\n{}", "JSON has no comments: remove them."),

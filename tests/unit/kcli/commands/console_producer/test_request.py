@@ -18,7 +18,7 @@ def schema_files(tmp_path, monkeypatch):
 
 
 def line_parser(options):
-    return read_line_format(parse_request(f"produce t {options}"), Connection((), {})).parser
+    return read_line_format(parse_request(f"produce t {options}"), Connection((), {}), 1 << 20).parser
 
 
 def test_the_defaults_are_those_in_the_help():

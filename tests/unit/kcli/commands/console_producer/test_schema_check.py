@@ -90,7 +90,7 @@ def test_an_edit_of_json_with_a_schema_id_is_noticed_without_the_registry():
     ("line", "part"),
     [
         (b'{"value": "[1]", "value_decoded": [2]}', "value"),
-        (b'{"value": null, "value_decoded": [2]}', "value"),
+        (b'{"key": null, "key_decoded": [2], "value": "a"}', "key"),
         (b'{"value_base64": "/w==", "value_decoded": {"id": 1}}', "value"),
         (b'{"key": "[1]", "key_decoded": [2], "value": "a"}', "key"),
         (b'{"value": "edited text", "value_decoded": "text"}', "value"),
@@ -126,7 +126,8 @@ def test_a_line_whose_fields_agree_is_sent(line):
 )
 def test_an_evident_edit_of_the_raw_field_is_sent_only_without_the_decoded_one(registry_url, fields, options, sent):
     edit = json.dumps({"offset": 0, "value_decoded": {"n": 1}, **fields}).encode()
-    with pytest.raises(Failure, match="value_decoded would be sent, but value differs"):
+    problem = "value_decoded would be sent, but value differs" if sent else "Line 1 is a tombstone"
+    with pytest.raises(Failure, match=problem):
         produced_records([edit], options, registry_url)
     advised = json.dumps({"offset": 0, "value": fields["value"]}).encode()
     assert produced_records([advised], options, registry_url)[0][0].value == sent
@@ -225,3 +226,32 @@ def test_an_edit_of_the_raw_field_is_never_ignored(registry_url, name, options, 
     assert produced_records([changed(edit, without=[raw_name])], options, registry_url)[0][0].value == old
     both_edited = changed(edit, value_decoded=new_line["value_decoded"])
     assert produced_records([both_edited], options, registry_url)[0][0].value == new
+
+
+@pytest.mark.parametrize("options", ["", "--value-format json", "--value-format text", "--schema s"])
+def test_no_advice_gives_a_tombstone_a_value(registry_url, options):
+    (tombstone,) = consumed_lines([Record(0, 0, b"ann", None, ())], SCHEMAS)
+    with pytest.raises(Failure, match="Line 1 is a tombstone, to which an edit has added") as raised:
+        produced_records([changed(tombstone, value_decoded={"n": 1})], options, registry_url)
+    assert raised.value.advice.endswith("jq -c 'if .value_decoded then EDIT else . end'")
+    deletion = changed(LINE, value=None, without=["value_base64"])
+    with pytest.raises(Failure, match="Line 1 is a tombstone, since its value is null") as raised:
+        produced_records([deletion], options, registry_url)
+    assert "remove value_decoded" in raised.value.advice
+    records, _ = produced_records([tombstone, changed(deletion, without=["value_decoded"])], options, registry_url)
+    assert [record.value for record in records] == [None, None]
+
+
+def test_the_checksum_selects_one_advice(registry_url):
+    (line,) = consumed_lines([Record(0, 0, None, b"[1]", ())], value_format=Format("json"))
+    advice_by_edit = {
+        changed(line, value="[2]"): "To send the bytes, filter the lines with: jq -c 'del(.value_decoded)'",
+        changed(line, value_decoded=[2]): "To send value_decoded, add the consumer's --value-format or --value-schema.",
+        changed(LINE, value_decoded={"n": 2}): (
+            "To encode value_decoded with a schema from this cluster's registry, add --schema SUBJECT."
+        ),
+    }
+    for edit, advice in advice_by_edit.items():
+        with pytest.raises(Failure) as raised:
+            produced_records([edit], "", registry_url)
+        assert raised.value.advice == advice

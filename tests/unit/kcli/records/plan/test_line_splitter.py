@@ -80,3 +80,13 @@ def test_utf_16_is_rejected(encoding: str, size: int) -> None:
 def test_unknown_line_ending_is_rejected() -> None:
     with pytest.raises(ConfigurationError, match="Invalid value cr for line"):
         LineSplitter("cr")
+
+
+def test_an_endless_line_is_rejected_soon_after_the_largest_record():
+    splitter = LineSplitter(None, max_request=1 << 20)
+    assert splitter.feed(b"first\nsecond\n") == [b"first", b"second"]
+    piece = bytes(1 << 20)
+    for _ in range(32):
+        splitter.feed(piece)
+    with pytest.raises(Failure, match=r"Line 3 has no end after 33554432 bytes, and max\.request\.size is 1048576"):
+        splitter.feed(b"x")

@@ -1,0 +1,168 @@
+"""Lines that have passed through jq 1.6, which rounds all numbers to doubles and prints 10.0 as 10."""
+
+import json
+from decimal import Decimal
+from pathlib import Path
+
+import pytest
+
+from kcli.errors import Failure
+from kcli.records.registry import JSON
+from kcli.records.serialization import framing
+from kcli.records.serialization.encoder import format_encoder
+from kcli.records.serialization.formats import Format
+from kcli_protocol.records.batch import Record
+from tests.support.running.record_lines import consumed_lines, produced_records, saved_registry
+from tests.support.sample_data.memory_schemas import MemorySchemas
+
+ID = 1234567890123456789
+ROUNDED_ID = 1234567890123456800
+ORDER = {"id": ID, "price": 10.0, "note": "old", "items": [{"id": 2**63 - 1, "note": "old"}]}
+ITEM = {
+    "type": "record",
+    "name": "Item",
+    "fields": [{"name": "id", "type": "long"}, {"name": "note", "type": "string"}],
+}
+TYPES = {"id": "long", "price": "double", "note": "string", "items": {"type": "array", "items": ITEM}}
+SCHEMA = {"type": "record", "name": "Order", "fields": [{"name": name, "type": TYPES[name]} for name in TYPES]}
+SCHEMAS = MemorySchemas()
+SCHEMAS.add("avro", SCHEMA)
+SCHEMAS.add("json", {}, JSON)
+RELEASED_LINES = Path(__file__).with_name("released_lines.jsonl")
+
+
+def through_jq(line, edit=lambda value: None):
+    def number(text):
+        return int(Decimal(repr(float(text)))) if float(text).is_integer() else float(text)
+
+    fields = json.loads(line, parse_int=number, parse_float=number)
+    edit(fields["value_decoded"])
+    return json.dumps(fields, sort_keys=True).encode()
+
+
+def with_fields(line, **fields):
+    """Replace fields of a line, or remove those that are None."""
+    changed = json.loads(line) | fields
+    return json.dumps({name: content for name, content in changed.items() if fields.get(name, 0) is not None}).encode()
+
+
+class Way:
+    """A way to store, print and produce an order."""
+
+    def __init__(self, name, directory):
+        self.registry_url = saved_registry(SCHEMAS, directory / "registry")
+        file = directory / "order.avsc"
+        file.write_text(json.dumps(SCHEMA))
+        avro = Format("avro", str(file))
+        stored_format, self._prefix, self.printed_format, self.options = {
+            "file": (avro, b"", avro, f"--value-schema {file.as_posix()}"),
+            "avro ID": (avro, framing.prefix(1), Format(), "--schema avro"),
+            "json ID": (Format("json"), framing.prefix(2), Format(), "--schema json"),
+            "json": (Format("json"), b"", Format("json"), "--value-format json"),
+            "msgpack": (Format("msgpack"), b"", Format("msgpack"), "--value-format msgpack"),
+        }[name]
+        self._encoder = format_encoder(stored_format)
+
+    def data(self, value):
+        return self._prefix + self._encoder.encode(value)
+
+    def line(self, value):
+        record = Record(0, 0, None, self.data(value), ())
+        return consumed_lines([record], SCHEMAS, value_format=self.printed_format)[0]
+
+    def produced(self, line):
+        (record,), warnings = produced_records([line], self.options, self.registry_url)
+        return record.value, warnings
+
+
+@pytest.fixture(params=["file", "avro ID", "json ID", "json", "msgpack"])
+def way(request, tmp_path):
+    return Way(request.param, tmp_path)
+
+
+@pytest.mark.parametrize("order", [ORDER, ORDER | {"id": 2**60, "items": []}, ORDER | {"id": 7, "items": []}])
+def test_a_line_that_was_only_passed_on_keeps_its_bytes(way, order):
+    line = through_jq(way.line(order))
+    assert way.produced(line)[0] == way.data(order)
+    for registry_url in (way.registry_url, ""):
+        assert produced_records([line], "", registry_url)[0][0].value == way.data(order)
+
+
+def test_a_tool_that_keeps_integers_may_reword_the_other_numbers(way):
+    line = with_fields(way.line(ORDER), value_decoded=ORDER | {"price": 10})
+    assert produced_records([line], "")[0][0].value == way.data(ORDER)
+    assert way.produced(line) == (way.data(ORDER), [])
+
+
+def test_an_edit_of_other_fields_keeps_the_digits_and_says_so(way):
+    def edit(order):
+        order["note"] = order["items"][0]["note"] = "new"
+
+    data, (warning,) = way.produced(through_jq(way.line(ORDER), edit))
+    edited = ORDER | {"note": "new", "items": [{"id": 2**63 - 1, "note": "new"}]}
+    printed = consumed_lines([Record(0, 0, None, data, ())], SCHEMAS, value_format=way.printed_format)[0]
+    assert json.dumps(json.loads(printed)["value_decoded"], sort_keys=True) == json.dumps(edited, sort_keys=True)
+    assert "was rounded, as by jq. It is sent as it was consumed" in warning
+
+
+@pytest.mark.parametrize("old_id", [ID, ROUNDED_ID])
+def test_an_edit_of_the_last_digit_is_sent_only_with_the_schema(way, old_id):
+    order = ORDER | {"id": old_id + 1}
+    line = with_fields(way.line(ORDER | {"id": old_id}), value_decoded=order)
+    assert way.produced(line) == (way.data(order), [])
+    with pytest.raises(Failure, match="the bytes of value would be sent") as raised:
+        produced_records([line], "")
+    assert "del(" not in raised.value.advice
+
+
+def test_a_computed_number_is_sent_only_without_the_checksum(way):
+    line = with_fields(way.line(ORDER), value_decoded=ORDER | {"id": ROUNDED_ID + 1000})
+    with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID + 1000} in value_decoded may have been rounded") as raised:
+        way.produced(line)
+    assert raised.value.advice.endswith("remove value_checksum.")
+    data, (warning,) = way.produced(with_fields(line, value_checksum=None))
+    assert (data, "may have been rounded" in warning) == (way.data(ORDER | {"id": ROUNDED_ID + 1000}), True)
+
+
+def test_neighbors_with_one_double_are_restored_by_name_but_not_in_an_edited_list(way):
+    order = ORDER | {"items": [{"id": ID + 1, "note": "a"}, {"id": ID + 2, "note": "b"}]}
+    data, _ = way.produced(through_jq(way.line(order), lambda value: value.update(note="new")))
+    printed = consumed_lines([Record(0, 0, None, data, ())], SCHEMAS, value_format=way.printed_format)[0]
+    assert json.loads(printed)["value_decoded"] == order | {"note": "new"}
+    with pytest.raises(Failure, match="may have been rounded"):
+        way.produced(through_jq(way.line(order), lambda value: value["items"].reverse()))
+
+
+def test_a_conversion_rejects_rounded_numbers_but_not_a_number_that_looks_so(tmp_path):
+    way = Way("avro ID", tmp_path)
+    way.options = "--schema json"
+    with pytest.raises(Failure, match="may have been rounded"):
+        way.produced(through_jq(way.line(ORDER)))
+    order = ORDER | {"id": ROUNDED_ID, "items": []}
+    data, warnings = way.produced(way.line(order))
+    assert (json.loads(data[5:]), warnings) == (order, [])
+    for items in ([], ORDER["items"]):
+        line = with_fields(way.line(order | {"items": items}), value_decoded=order | {"items": items, "note": "new"})
+        data, (warning,) = way.produced(line)
+        assert (json.loads(data[5:])["id"], "may have been rounded" in warning) == (ROUNDED_ID, True)
+
+
+def test_a_long_key_and_a_long_fraction_keep_their_digits():
+    record = Record(0, 0, ID.to_bytes(8), b'{"n":1,"rate":0.10000000000000000001}', ())
+    (line,) = consumed_lines([record], key_format=Format("long"), value_format=Format("json"))
+    edit = through_jq(line, lambda value: value.update(n=2))
+    (sent,), _ = produced_records([edit], "--key-format long --value-format json")
+    assert (sent.key, sent.value) == (record.key, b'{"n":2,"rate":0.10000000000000000001}')
+
+
+@pytest.mark.parametrize("name", ["file", "avro ID", "json"])
+def test_lines_of_earlier_releases_keep_their_bytes(name, tmp_path):
+    """Version 2.0.0 has printed ORDER in these ways. The lines of 1.x are the same without the checksum."""
+    way = Way(name, tmp_path)
+    (line,) = [line for line in RELEASED_LINES.read_bytes().splitlines() if json.loads(line)["key"] == name]
+    assert produced_records([line], "")[0][0].value == way.data(ORDER)
+    for old_line in (line, with_fields(line, value_checksum=None)):
+        assert way.produced(old_line) == (way.data(ORDER), [])
+        assert way.produced(through_jq(old_line))[0] == way.data(ORDER)
+        if name != "file":
+            assert produced_records([through_jq(old_line)], "")[0][0].value == way.data(ORDER)
