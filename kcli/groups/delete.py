@@ -14,7 +14,7 @@ from kcli.groups.options import DeleteRequest
 from kcli.groups.render import groups as render
 from kcli.groups.render.groups import DeletionError
 from kcli.presentation import Presentation
-from kcli.report import Report
+from kcli.report import Report, printable
 
 LOST_RESPONSE = "A response was lost, so this command may or may not have deleted it."
 
@@ -80,7 +80,7 @@ class GroupRemoval(ABC):
         return self.dry_run_report()
 
     def dry_run_report(self, topics: Sequence[str] = (), notes: Sequence[str] = ()) -> Report:
-        changes = [f"delete the {self.noun} {name}" for name in self.names if name not in self.failed]
+        changes = [f"delete the {self.noun} {printable(name)}" for name in self.names if name not in self.failed]
         changes += [f"delete the topic {topic}" for topic in topics]
         reasons = [error.message for error in self.errors.values()]
         return dry_runs.report(changes, (*notes, *reasons, *unknown.error_lines(self.failed)))
