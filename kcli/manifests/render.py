@@ -134,7 +134,8 @@ def summary(plan: Plan) -> str:
         if counts
         else "Nothing to change"
     )
-    return f"{text}; {extras} extra." if extras else f"{text}."
+    text += f"; {extras} extra" if extras else ""
+    return f"{text}; {count_of(len(plan.misplaced), 'partition')} misplaced." if plan.misplaced else f"{text}."
 
 
 def losses(plan: Plan) -> list[str]:
@@ -206,6 +207,7 @@ def plan_data(command: str, cluster_id: str | None, plan: Plan) -> dict[str, obj
             "notes": [*cost.notes],
         }
 
+    misplaced = [{"topic": topic, "partition": partition} for topic, partition in plan.misplaced]
     return {
         "action": command,
         "clusterId": cluster_id,
@@ -218,6 +220,7 @@ def plan_data(command: str, cluster_id: str | None, plan: Plan) -> dict[str, obj
         ],
         "warnings": [*plan.warnings],
         "refusals": [*plan.rejections],
+        **({"misplaced": misplaced} if misplaced else {}),
         "notes": [*plan.notes],
     }
 

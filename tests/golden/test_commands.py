@@ -13,4 +13,5 @@ TEXTS = sorted(path for path in Path(__file__).parent.glob("*/*.txt") if path.pa
 
 @pytest.mark.parametrize("path", TEXTS, ids=lambda path: f"{path.parent.name}/{path.stem}")
 def test_command_output_matches_its_golden_file(path: Path, tmp_path: Path, rewrite: bool) -> None:
-    datadriven.run(path, Script(tmp_path), rewrite=rewrite)
+    script = Script(tmp_path)
+    datadriven.run(path, lambda line: script(line).replace(str(tmp_path), "HOME"), rewrite=rewrite)

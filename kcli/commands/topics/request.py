@@ -59,6 +59,7 @@ class CreateRequest(NamedTuple):
     partitions: int | None
     replication_factor: int | None
     replica_assignment: str | None
+    like: str | None
     config: tuple[str, ...]
     if_not_exists: bool
     dry_run: bool

@@ -10,6 +10,7 @@ from kcli.doctor.model import CRITICAL, NOTE, WARNING, Fact, Finding, Snapshot
 from kcli.doctor.plan.layout import replica_layout
 from kcli.doctor.plan.naming import partition_names
 from kcli.reassignments.planner.balancing.skew import in_uneven_racks
+from kcli.reassignments.planner.rule_violations import misplaced_partitions
 from kcli.reassignments.rules.directories import cordoned_brokers
 
 # The fraction of a broker's leaderships above which the controller rebalances (leader.imbalance.per.broker.percentage).
@@ -103,6 +104,28 @@ def _stale_cordons(snapshot: Snapshot) -> Iterator[Finding]:
             )
 
 
+def placement(snapshot: Snapshot) -> Iterator[Finding]:
+    """--fix leaves these alone, since the correction copies data, and another machine may have other rules."""
+    if not snapshot.policy.rules:
+        return
+    layout = replica_layout(snapshot)._replace(moving=_moving_partitions(snapshot))
+    if misplaced := misplaced_partitions(layout):
+        yield Finding(
+            check="placement",
+            severity=WARNING,
+            message="In violation of the placement rules in {file}: {partitions}.",
+            facts={"file": str(snapshot.policy.rules_file), "partitions": partition_names(misplaced)},
+            advice="To preview the correction:",
+            commands=(("reassign", "place"),),
+        )
+
+
+def _moving_partitions(snapshot: Snapshot) -> frozenset[TopicPartition]:
+    return frozenset(
+        TopicPartition(topic.topic.name, partition) for topic in snapshot.topics or () for partition in topic.moves
+    )
+
+
 def racks(snapshot: Snapshot) -> Iterator[Finding]:
     rack_of = {broker.id: broker.rack for broker in snapshot.brokers if not broker.fenced}
     without_rack = sorted(broker for broker, rack in rack_of.items() if rack is None)
@@ -116,9 +139,7 @@ def racks(snapshot: Snapshot) -> Iterator[Finding]:
         yield Finding("racks", WARNING, message, {"brokers": without_rack}, advice)
     if len({*rack_of.values()}) < 2:
         return
-    moving = {
-        TopicPartition(topic.topic.name, partition) for topic in snapshot.topics or () for partition in topic.moves
-    }
+    moving = _moving_partitions(snapshot)
     rack_counts = {
         tp: len({rack_of.get(broker) or broker for broker in partition.replicas})
         for tp, partition in snapshot.partitions

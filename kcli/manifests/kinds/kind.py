@@ -34,12 +34,14 @@ class Query(NamedTuple):
 class Batch(NamedTuple):
     """Manifest changes of one execution step, which are sent to the cluster together.
 
-    `validate_only` is set only for the steps in the resource type's `validated_steps`.
+    `validate_only` is set only for the steps in the resource type's `validated_steps`. `warn` receives what the
+    responses reveal about the changes.
     """
 
     changes: Sequence[Change]
     credentials: Credentials
     validate_only: bool = False
+    warn: Callable[[str], None] = lambda _: None
 
     @property
     def step(self) -> Step:

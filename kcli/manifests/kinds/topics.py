@@ -7,7 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar
 
 from kcli.client.admin import Admin
-from kcli.client.model import NewTopic, Reassignment, Topic, TopicPartition
+from kcli.client.model import CreatedTopic, NewTopic, Reassignment, Topic, TopicPartition
 from kcli.errors import BrokerError
 from kcli.manifests.kinds.configs import ConfigsKind
 from kcli.manifests.kinds.kind import Batch, Query, Rejections, rejections_of, replaced_values
@@ -34,8 +34,9 @@ from kcli.manifests.notation import rules, values
 from kcli.manifests.notation.node_reader import NodeReader
 from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs.ended_moves import with_newest_replicas
+from kcli.reassignments.topic_placement import placement_of
 from kcli.topics.changes import delete_existing_topics
-from kcli.topics.plan import internal_topics
+from kcli.topics.plan import internal_topics, min_isr
 from kcli.topics.plan.selection import MIN_ISR, NEW_NAME, NEW_NAME_RULE
 from kcli_protocol.errors import ErrorCode
 
@@ -167,15 +168,17 @@ class Topics(ConfigsKind):
     def send(self, admin: Admin, batch: Batch) -> Rejections:
         """Send a batch of topic changes.
 
-        Replica changes are not sent here: `replicas.py` runs a reassignment for them.
+        Replica changes are not sent here: `replicas.py` runs a reassignment for them. Raises UnmetRule.
         """
         changes = batch.changes
         validate_only = batch.validate_only
         if batch.step == Step.CREATE_TOPICS:
-            return rejections_of(changes, admin.create_topics([*map(_new_topic, changes)], validate_only=validate_only))
+            return rejections_of(changes, _create_topics(admin, batch))
         if batch.step == Step.ADD_PARTITIONS:
             counts = {change.resource.name: int(str(change.new[PARTITIONS])) for change in changes}
-            responses = admin.create_partitions(counts, validate_only=validate_only)
+            placement = placement_of(admin, counts.keys())
+            assignments = placement and placement.place_partitions(admin.describe_topics([*placement.rules]), counts)
+            responses = admin.create_partitions(counts, assignments, validate_only=validate_only)
             return rejections_of(changes, [responses[name] for name in counts])
         if batch.step == Step.DELETE_TOPICS:
             deletions = delete_existing_topics(admin, {change.resource.name: str(change.old[ID]) for change in changes})
@@ -235,6 +238,23 @@ def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str
     if 0 in counts:
         return UNKNOWN_REPLICAS
     return str(min(counts)) if len(counts) == 1 else f"{min(counts)}{RANGE}{max(counts)}"
+
+
+def _create_topics(admin: Admin, batch: Batch) -> list[CreatedTopic | BrokerError]:
+    topics = [*map(_new_topic, batch.changes)]
+    placement = placement_of(admin, [topic.name for topic in topics])
+    planned = placement.place_topics(topics) if placement else topics
+    sent = [topic for topic in planned if isinstance(topic, NewTopic)]
+    responses = admin.create_topics(sent, validate_only=batch.validate_only) if sent else ()
+    created = [
+        min_isr.of_created(topic, response)
+        for topic, response in zip(sent, responses, strict=True)
+        if isinstance(response, CreatedTopic)
+    ]
+    for warning in min_isr.warnings(created):
+        batch.warn(warning)
+    remaining_responses = iter(responses)
+    return [topic if isinstance(topic, BrokerError) else next(remaining_responses) for topic in planned]
 
 
 def _new_topic(change: Change) -> NewTopic:

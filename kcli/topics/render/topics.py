@@ -147,9 +147,11 @@ def grown_topics(topics: Iterable[tuple[str, int, int]], *, dry_run: bool) -> st
     )
 
 
-def grown_data(topics: Iterable[tuple[str, int, int]]) -> list[dict[str, object]]:
+def grown_data(
+    topics: Iterable[tuple[str, int, int]], more_fields: Mapping[str, Mapping[str, object]]
+) -> list[dict[str, object]]:
     """Return the topics that got more partitions, for --output json."""
-    return [{"topic": name, "from": before, "to": after} for name, before, after in topics]
+    return [{"topic": name, "from": before, "to": after, **more_fields.get(name, {})} for name, before, after in topics]
 
 
 def deleted(topics: Iterable[Topic], *, dry_run: bool) -> str:

@@ -225,6 +225,7 @@ def _group_changes(tool, group):
 
 CHANGES = [
     Line("topics --create --topic refunds --replica-assignment 0,1 --config retention.ms=1d", "Topic:Create"),
+    Line("topics create refunds --like orders --replica-assignment 0,1", f"{CONFIGS} Topic:Create"),
     Line("topics --alter --topic users --partitions 4 --replica-assignment 0,0,0,1", f"{DESCRIBE} Topic:Alter"),
     Line("topics --delete --topic orders", DELETE_TOPIC),
     Line("topics delete events", DELETE_TOPIC),

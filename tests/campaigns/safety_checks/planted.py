@@ -30,6 +30,7 @@ SELECTED_ONLY_TESTS = "tests/unit/kcli/commands/test_selections.py"
 OUTAGE_TESTS = "tests/unit/kcli/brokers/plan/test_outages.py"
 DEMOTION_TESTS = "tests/unit/kcli/reassignments/planner/test_demotion.py"
 EVERY_STATE_TESTS = "tests/campaigns/reassignments/test_every_state.py"
+GOLDEN_TEST = "tests/golden/test_commands.py::test_command_output_matches_its_golden_file"
 HARD_RULE_TESTS = "tests/unit/kcli/reassignments/planner/test_hard_rules.py"
 ECONOMY_TESTS = "tests/unit/kcli/reassignments/planner/test_economy.py"
 
@@ -688,6 +689,38 @@ PLANNING = (
             f"{HARD_RULE_TESTS}::test_four_replicas_in_two_racks_are_split_evenly",
             f"{HARD_RULE_TESTS}::test_a_balance_leaves_racks_of_any_sizes_as_even_as_they_can_be",
         ),
+    ),
+    GuardBug(
+        name="a-named-topic-fills-a-nearly-full-disk",
+        file="kcli/reassignments/planner/balancing/full_disks.py",
+        old="if usage[broker] > limit)",
+        new="if False)",
+        harm="an even spread of one topic fills the fullest disk",
+        tests=("tests/unit/kcli/reassignments/planner/test_topic_spread.py",),
+    ),
+    GuardBug(
+        name="a-rollback-file-runs-the-proposal",
+        file="kcli/commands/reassign_partitions/plan_files.py",
+        old="""if text.lstrip().startswith(b"{"):""",
+        new="if False:",
+        harm="a rollback reports success, and moves nothing back",
+        tests=("tests/unit/kcli/files/test_documents.py::test_saved_generate_output_is_loaded_in_any_encoding",),
+    ),
+    GuardBug(
+        name="the-end-of-a-drain-overlooks-new-replicas",
+        file="kcli/commands/reassign_partitions/end_maintenance.py",
+        old="    if not occupied:",
+        new="    if True:",
+        harm="a disk is removed with the only replica of a new partition",
+        tests=(f"{GOLDEN_TEST}[reassign/removed_disks]",),
+    ),
+    GuardBug(
+        name="a-new-topic-contradicts-its-rule",
+        file="kcli/reassignments/topic_placement.py",
+        old="if required and factor and required != factor:",
+        new="if False:",
+        harm="a topic is created with fewer replicas than its rule requires",
+        tests=(f"{GOLDEN_TEST}[topics/placement]",),
     ),
     GuardBug(
         name="a-plan-ignores-placement-rules",
