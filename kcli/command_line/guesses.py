@@ -39,6 +39,8 @@ COMMANDS = {
     **dict.fromkeys(("describe", "metadata", "-L"), "topics describe"),
     "create": "topics create",
 }
+# kcat accepts these anywhere, but they select a command only as the first word.
+KCAT_MODES = {"-C": "consume", "-P": "produce", "-L": "topics describe"}
 # Other words for actions. Each also works before the command, as in kafkactl's "describe topic".
 VERBS = {
     **dict.fromkeys(("list", "ls"), "list"),

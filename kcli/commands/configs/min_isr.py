@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource
+from kcli.commands.configs.resources import Values
 from kcli.errors import BrokerError, Failure
 from kcli.printing import print_message
 from kcli.topics.factors import partition_factors, read_moves
@@ -11,10 +12,10 @@ from kcli.topics.plan import min_isr
 from kcli.topics.plan.selection import MIN_ISR
 
 
-def warn(admin: Admin, changes: Mapping[ConfigResource, Mapping[str, str | None]], *, dry_run: bool) -> None:
+def warn(admin: Admin, changes: Mapping[ConfigResource, Values], *, dry_run: bool) -> None:
     """Check the topics whose min.insync.replicas a change sets, or has reset to the default. This never fails."""
     values = {
-        resource.name: configs[MIN_ISR]
+        resource.name: None if configs[MIN_ISR] is None else str(configs[MIN_ISR])
         for resource, configs in changes.items()
         if resource.kind == "topic" and MIN_ISR in configs
     }

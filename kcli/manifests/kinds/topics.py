@@ -176,8 +176,9 @@ class Topics(ConfigsKind):
             return rejections_of(changes, _create_topics(admin, batch))
         if batch.step == Step.ADD_PARTITIONS:
             counts = {change.resource.name: int(str(change.new[PARTITIONS])) for change in changes}
-            placement = placement_of(admin, counts.keys())
-            assignments = placement and placement.place_partitions(admin.describe_topics([*placement.rules]), counts)
+            assignments = None
+            if placement := placement_of(admin, counts.keys()):
+                assignments = placement.place_partitions(admin.describe_topics([*placement.rules]), counts)
             responses = admin.create_partitions(counts, assignments, validate_only=validate_only)
             return rejections_of(changes, [responses[name] for name in counts])
         if batch.step == Step.DELETE_TOPICS:
