@@ -1,7 +1,7 @@
 """The pages of the manual are true: their `sh` blocks are run in order, and print what a reader expects.
 
 A block is marked `shell` if it needs something else, such as another host, and `console` if it shows a session.
-Neither is run.
+Neither is run here. `test_reference_examples.py` runs the sessions of the reference.
 """
 
 import re
