@@ -72,7 +72,7 @@ def test_producer_rejects_a_schema_id_in_json_input_that_now_means_another_schem
     assert outcome(lines) == ([rejection + 'read it as {"age":100}, not as its value_decoded.'], 1)
     command = [sys.executable, "-m", "kcli", "produce", "t", "--input", "json", "-b", cluster.bootstrap]
     piped = subprocess.run(command, input=lines, capture_output=True, timeout=SECONDS, check=False)
-    assert (piped.returncode, b"Reset the group's offsets before you repeat" in piped.stderr) == (1, True)
+    assert (piped.returncode, b"group" in piped.stderr) == (1, False)
     assert outcome(lines.replace(b"price", b"age"), "--schema", "t-value") == ([], 0)
     unchecked = "Warning: the value of line 1 keeps its bytes and its schema ID 1 unchecked, because "
     assert outcome(lines, "-X", "schema.registry.url=") == ([unchecked + "no schema registry is configured."], 0)

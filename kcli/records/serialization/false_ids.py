@@ -78,8 +78,8 @@ class UnknownIds:
             self._expiry_s = self._clock() + LIST_LIFETIME_S
         if self._listed_ids is None:
             raise LookupsSuspended
-        position = bisect_right(self._listed_ids, frame.schema_id)
-        return position > 0 and frame.schema_id <= self._listed_ids[position - 1] + NEW_IDS
+        nearest_below = self._listed_ids[bisect_right(self._listed_ids, frame.schema_id, lo=1) - 1]
+        return frame.schema_id <= nearest_below + NEW_IDS
 
     def is_worth_lookup(self, topic: str, part: str, frame: Frame) -> bool:
         """Decide like `may_exist`, for a caller that must go on. Without the list, it looks up all common IDs."""

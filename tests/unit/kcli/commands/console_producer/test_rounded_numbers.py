@@ -115,6 +115,12 @@ def test_an_edit_of_the_last_digit_is_sent_only_with_the_schema(way, old_id):
     assert "del(" not in raised.value.advice
 
 
+def test_an_edit_of_the_last_digit_is_noticed_beside_a_number_that_looks_rounded(way):
+    order = ORDER | {"items": [{"id": ROUNDED_ID, "note": "old"}]}
+    with pytest.raises(Failure, match="the bytes of value would be sent"):
+        produced_records([with_fields(way.line(order), value_decoded=order | {"id": ID + 1})], "")
+
+
 def test_a_computed_number_is_sent_only_without_the_checksum(way):
     line = with_fields(way.line(ORDER), value_decoded=ORDER | {"id": ROUNDED_ID + 1000})
     with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID + 1000} in value_decoded may have been rounded") as raised:
@@ -161,6 +167,8 @@ def test_lines_of_earlier_releases_keep_their_bytes(name, tmp_path):
     way = Way(name, tmp_path)
     (line,) = [line for line in RELEASED_LINES.read_bytes().splitlines() if json.loads(line)["key"] == name]
     assert produced_records([line], "")[0][0].value == way.data(ORDER)
+    if name == "json":  # it needs only the quick checksum
+        assert json.loads(way.line(ORDER))["value_checksum"] == json.loads(line)["value_checksum"]
     for old_line in (line, with_fields(line, value_checksum=None)):
         assert way.produced(old_line) == (way.data(ORDER), [])
         assert way.produced(through_jq(old_line))[0] == way.data(ORDER)

@@ -151,3 +151,8 @@ def test_a_copy_names_the_key_format_if_the_id_of_a_key_is_denied(schemas):
     source = SourceSchemas(schemas, RecordDecoder(lambda: schemas), lambda warning: None)
     with pytest.raises(Failure, match="--key-format bytes"):
         list(source.named_by("t", Record(0, 0, FALSE_KEYS["UUIDs"][0], None, ())))
+
+
+def test_the_id_zero_in_a_header_is_no_missing_schema(schemas):
+    decoder = RecordDecoder(lambda: schemas)
+    assert (decoder.key(b"a", [("__key_schema_id", bytes(5))], "t"), decoder.lacks_schemas) == (None, False)
