@@ -119,6 +119,7 @@ def test_running_out_of_records_fails_only_a_run_with_a_count(perf, limit, exit_
         ("consume orders --consumers 5 --duration 1s", "5 consumers cannot share 4 partitions"),
         ("consume orders --start-at soon", "--start-at: 'soon' is not a time"),
         ("consume orders --duration 1s --warmup-time 1s", "--warmup-time must be shorter than --duration"),
+        ("consume orders --client kafka-python --max-p99 1s --duration 1s", "needs --latency for --max-p99"),
         ("produce orders 1000 --duration 1s", "'1000' is not a valid argument here"),
         ("produce a:b --num-records 2 --producers 2 --client kafka-python -X partitioner=fnv1a", "support partitioner"),
     ],
