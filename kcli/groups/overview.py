@@ -13,6 +13,7 @@ from kcli.client.model.groups import (
     GroupMember,
     ShareStart,
 )
+from kcli.client.model.offsets import LogPosition
 from kcli.client.model.results import broker_errors, successes
 from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import unknown
@@ -25,7 +26,7 @@ from kcli.groups.render.overview import GroupOverview, PartitionRow
 from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
-from kcli_protocol.special_timestamps import LATEST
+from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 OFFSETS = "offsets"
 MEMBERS = "members"
@@ -115,12 +116,15 @@ def _partition_rows(admin: Admin, groups: Mapping[str, Group], failed: lookup.Fa
         if isinstance(offset, CommittedOffset)
     ]
     lost = first_lost_offsets(admin, commits, positions, failed)
-    return {name: _rows_of_group(groups[name], offsets[name], ends, lost, failed) for name in offsets}
+    lagging = {partition for partition, commit in commits if commit.offset < ends.get(partition, 0)}
+    starts = lookup.list_positions(admin, sorted(lagging), EARLIEST, failed)
+    return {name: _rows_of_group(groups[name], offsets[name], starts, ends, lost, failed) for name in offsets}
 
 
 def _rows_of_group(
     group: Group,
     group_offsets: GroupOffsets,
+    starts: Mapping[TopicPartition, LogPosition],
     ends: Mapping[TopicPartition, int],
     lost: Mapping[Commit, int],
     failed: lookup.Failed,
@@ -141,6 +145,11 @@ def _rows_of_group(
         for partition, offset in offsets.items()
         if isinstance(offset, CommittedOffset)
     }
+    missed = {
+        partition: max(0, starts[partition].offset - offset.offset)
+        for partition, offset in offsets.items()
+        if isinstance(offset, CommittedOffset) and partition in starts
+    }
     return [
         PartitionRow(
             partition,
@@ -150,6 +159,7 @@ def _rows_of_group(
             members=members[partition],
             has_leader=partition not in failed or failed[partition].code != ErrorCode.LEADER_NOT_AVAILABLE,
             first_lost_offset=lost_offsets.get(partition),
+            missed=missed.get(partition, 0),
         )
         for partition in sorted(members)
     ]

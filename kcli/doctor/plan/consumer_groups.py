@@ -235,15 +235,24 @@ def retention(snapshot: Snapshot) -> Iterator[Finding]:
     """Report unread records that retention has deleted or will soon delete, except in compact-only topics."""
     yield from _wrong_timestamps(snapshot)
     sizes = _partition_sizes(snapshot)
+    for group, unread_partitions in _deletable_backlogs(snapshot):
+        yield from _lost_records(group, unread_partitions, snapshot)
+        if finding := _expiring_records(group, unread_partitions, snapshot) or _displaced_records(
+            group, unread_partitions, snapshot, sizes
+        ):
+            yield finding
+
+
+def missed_records(snapshot: Snapshot) -> Iterator[Finding]:
+    """Report the records that groups have missed, for `doctor groups` without the check `retention`."""
+    for group, unread_partitions in _deletable_backlogs(snapshot):
+        yield from (finding._replace(check="groups") for finding in _lost_records(group, unread_partitions, snapshot))
+
+
+def _deletable_backlogs(snapshot: Snapshot) -> Iterator[tuple[GroupProgress, list[UnreadPartition]]]:
     for group in snapshot.groups or ():
-        unread_partitions = [unread for unread in group.unread if _cleanup_policy(snapshot, unread.topic) != "compact"]
         if not CONSOLE_CONSUMER.fullmatch(group.group):
-            if snapshot.topics is not None:
-                yield from _lost_records(group, unread_partitions)
-            if finding := _expiring_records(group, unread_partitions, snapshot) or _displaced_records(
-                group, unread_partitions, snapshot, sizes
-            ):
-                yield finding
+            yield group, [unread for unread in group.unread if _cleanup_policy(snapshot, unread.topic) != "compact"]
 
 
 def _wrong_timestamps(snapshot: Snapshot) -> Iterator[Finding]:
@@ -273,9 +282,11 @@ def _wrong_timestamps(snapshot: Snapshot) -> Iterator[Finding]:
         )
 
 
-def _lost_records(group: GroupProgress, unread_partitions: Iterable[UnreadPartition]) -> Iterator[Finding]:
+def _lost_records(
+    group: GroupProgress, unread_partitions: Iterable[UnreadPartition], snapshot: Snapshot
+) -> Iterator[Finding]:
     lost = [unread for unread in unread_partitions if unread.committed < unread.start]
-    if lost:
+    if lost and snapshot.topics is not None:
         facts: dict[str, Fact] = {
             "group": Name(group.group),
             "count": sum(unread.start - unread.committed for unread in lost),
@@ -349,6 +360,11 @@ def _displaced_records(
     message = (
         "Records that group {group} has not consumed will be deleted once another {left} is produced to {partition}."
     )
+    if not bytes_left:
+        message = (
+            "Records in {partition} that group {group} has not consumed exceed retention.bytes and may be deleted "
+            "at any time."
+        )
     return Finding("retention", WARNING, message, facts, "Start its consumers, or raise retention.bytes.")
 
 

@@ -14,7 +14,8 @@ NO_LEADER = "no leader"
 UNASSIGNED = "unassigned"
 BEYOND_END = "beyond the end"
 DIVERGED = "log diverged"
-ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END, DIVERGED)
+DELETED = "already deleted"
+ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END, DIVERGED, DELETED)
 MISSING = "-"
 
 
@@ -24,6 +25,7 @@ class PartitionRow(NamedTuple):
     offset             the committed offset, or a share group's start offset
     members            the members to which the partition is assigned; a share group may have several
     first_lost_offset  where the log has lost records before `offset`, according to the committed leader epoch
+    missed             the offsets in `lag` whose records were deleted
     """
 
     topic_partition: TopicPartition
@@ -33,6 +35,7 @@ class PartitionRow(NamedTuple):
     members: Sequence[GroupMember]
     has_leader: bool
     first_lost_offset: int | None
+    missed: int
 
 
 class GroupOverview(NamedTuple):
@@ -91,6 +94,7 @@ def overview_data(overview: GroupOverview) -> dict[str, object]:
                 "logEndOffset": row.end,
                 "lag": row.lag,
                 **({} if row.first_lost_offset is None else {"firstLostOffset": row.first_lost_offset}),
+                **({"missed": row.missed} if row.missed else {}),
             }
             for row in partitions
         ]
@@ -108,6 +112,8 @@ def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[st
     if lags := [row.lag for row in rows if row.lag is not None and row.lag >= 0]:
         is_complete = len(lags) == len(rows) and all(row.first_lost_offset is None for row in rows)
         facts.append(f"lag {sum(lags)}" if is_complete else f"lag at least {sum(lags)}")
+    if missed := sum(row.missed for row in rows):
+        facts.append(f"of which {missed} {DELETED}")
     details = [f"Type {group.type}", f"coordinator {group.coordinator.id}"]
     details += [f"assignor {group.assignor}"] if group.assignor else []
     texts = (f"Group {group.id}: {', '.join(facts)}", ", ".join(details))
@@ -138,7 +144,10 @@ def _status(group: Group, row: PartitionRow) -> str:
         return BEYOND_END
     if row.first_lost_offset is not None:
         return f"{DIVERGED} at {row.first_lost_offset}"
-    return UNASSIGNED if group.members and not row.members else ""
+    statuses = [f"{row.missed} {DELETED}"] if row.missed else []
+    if group.members and not row.members:
+        statuses.append(UNASSIGNED)
+    return ", ".join(statuses)
 
 
 def _member_table(members: Iterable[GroupMember]) -> list[str]:

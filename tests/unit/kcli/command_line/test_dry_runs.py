@@ -35,6 +35,15 @@ def test_dry_run_output_ends_with_a_single_nothing_was_changed(line, tmp_path, m
     assert [text for text in printed[:-1] if "nothing" in text.lower()] == []
 
 
+def test_the_closing_sentence_follows_what_a_preview_prints_on_standard_error(tmp_path, monkeypatch):
+    script = Script(tmp_path)
+    script("broker 1\ntopic orders 1:1:1\nlog orders 0 0 20")
+    screen = TerminalText()
+    monkeypatch.setattr("io.StringIO", lambda: screen)
+    script("kcli delete-records orders --before latest --dry-run")
+    assert screen.getvalue().endswith("Counts include transaction markers.\nNothing was changed.\n")
+
+
 def test_a_dry_run_formats_no_directory(tmp_path):
     data = tmp_path / "data"
     configs = f"process.roles=broker\nnode.id=1\ncontroller.quorum.voters=2@localhost:9093\nlog.dirs={data}\n"
