@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.command_line.suggestions import suggest_command
-from kcli.commands.topics.traffic import render
+from kcli.commands.topics.traffic import batch_render, rate_render
 from kcli.commands.topics.traffic.batch_queries import MAX_PARTITIONS, query_batches
 from kcli.commands.topics.traffic.batches import BatchStatistics
 from kcli.commands.topics.traffic.rate_queries import query_traffic
@@ -25,9 +25,9 @@ class TrafficDescription(NamedTuple):
     def text(self) -> str:
         sections = []
         for topic, traffic in self.topics.items():
-            sections.append(render.partition_lines(topic, traffic))
+            sections.append(rate_render.partition_lines(topic, traffic))
             if topic in self.batches:
-                sections.append(render.batch_lines(self.batches[topic]))
+                sections.append(batch_render.batch_lines(self.batches[topic]))
                 sections.append(_tuning_advice(topic, traffic, self.batches[topic]))
         if len(self.topics) > MAX_PARTITIONS:
             sections.append([f"To see the batches too, specify at most {MAX_PARTITIONS} topics."])
@@ -37,12 +37,12 @@ class TrafficDescription(NamedTuple):
         """Return the JSON data of a described topic, with its traffic."""
         topic = topic_data["topic"]
         traffic = self.topics[topic]
-        rates = render.partitions_data(traffic)
+        rates = rate_render.partitions_data(traffic)
         return {
             **topic_data,
             "partitions": [data | {"traffic": rates[data["partition"]]} for data in topic_data["partitions"]],
-            "traffic": render.topic_data(traffic, traffic.total()),
-            "batches": render.batches_data(self.batches[topic]) if topic in self.batches else None,
+            "traffic": rate_render.topic_data(traffic, traffic.total()),
+            "batches": batch_render.batches_data(self.batches[topic]) if topic in self.batches else None,
         }
 
 
@@ -55,10 +55,10 @@ def describe_traffic(admin: Admin, leaders: Mapping[TopicPartition, int | None],
 
 
 def _tuning_advice(topic: str, traffic: TopicTraffic, statistics: BatchStatistics) -> list[str]:
-    problem = render.tuning_problem(statistics)
+    problem = batch_render.tuning_problem(statistics)
     if problem is None:
         return []
-    consume, file, sweep = render.tuning_commands(topic, traffic, statistics)
+    consume, file, sweep = batch_render.tuning_commands(topic, traffic, statistics)
     return [
         *labelled_lines("", f"The batches are {problem}. To try other producer configs, on a test topic:"),
         f"  {suggest_command(*consume)} > {file}",

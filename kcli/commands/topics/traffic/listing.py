@@ -1,6 +1,6 @@
 """The part of `kcli topics list` that --traffic adds: columns, notes, JSON fields and an order."""
 
-from kcli.commands.topics.traffic import render
+from kcli.commands.topics.traffic import rate_render
 from kcli.commands.topics.traffic.rate_queries import Traffic
 from kcli.commands.topics.views import ExtraColumns
 
@@ -19,13 +19,17 @@ class TrafficListing:
 
     def columns(self) -> ExtraColumns:
         return ExtraColumns(
-            headings=render.HEADINGS,
-            cells={topic: render.cells(total) for topic, total in self._totals.items()},
-            statuses={topic: render.topic_status(self._topics[topic], total) for topic, total in self._totals.items()},
+            headings=rate_render.HEADINGS,
+            cells={topic: rate_render.cells(total) for topic, total in self._totals.items()},
+            statuses={
+                topic: rate_render.topic_status(self._topics[topic], total) for topic, total in self._totals.items()
+            },
         )
 
     def notes(self) -> list[str]:
-        return render.notes(self._period, (caveat for total in self._totals.values() for caveat in total.caveats))
+        caveats = (caveat for total in self._totals.values() for caveat in total.caveats)
+        has_shorter_periods = any(traffic.is_shortened for traffic in self._topics.values())
+        return rate_render.notes(self._period, caveats, has_shorter_periods=has_shorter_periods)
 
     def data(self, topic: str) -> dict[str, object]:
-        return render.topic_data(self._topics[topic], self._totals[topic])
+        return rate_render.topic_data(self._topics[topic], self._totals[topic])

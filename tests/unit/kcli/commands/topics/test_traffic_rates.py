@@ -9,7 +9,7 @@ from kcli.client.model import ConfigEntry, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.client.model.offsets import LogPosition
 from kcli.client.model.transactions import ActiveProducer
-from kcli.commands.topics.traffic import render
+from kcli.commands.topics.traffic import rate_render
 from kcli.commands.topics.traffic.rate_queries import query_traffic
 from kcli.commands.topics.traffic.rates import Caveat, Period, Range, Rates, TopicTraffic
 from kcli.text.tables import on_terminal
@@ -136,7 +136,7 @@ def test_a_rate_that_the_log_does_not_prove_is_a_range_with_a_reason(traffic_of,
 
 def test_a_backfill_shows_its_current_rate(traffic_of):
     rates = traffic_of(SteadyLog(shift_ms=lambda offset: -86_400_000)).total()
-    assert (render.cells(rates), render.status(rates)) == (("?", "?"), ["old timestamps", "now 50.0/s"])
+    assert (rate_render.cells(rates), rate_render.status(rates)) == (("?", "?"), ["old timestamps", "now 50.0/s"])
 
 
 def test_a_burst_whose_records_share_a_timestamp_is_not_out_of_order(traffic_of):
@@ -200,4 +200,4 @@ def test_a_hot_partition_gets_more_than_twice_the_mean_of_the_others(records, si
 
 def test_a_small_rate_is_not_shown_as_zero():
     with on_terminal(80):
-        assert render.cells(Rates(Range(1 / 3600, 1 / 3600), Range(0.02, 0.02))) == ("0.00028", "0.020")
+        assert rate_render.cells(Rates(Range(1 / 3600, 1 / 3600), Range(0.02, 0.02))) == ("0.00028", "0.020")
