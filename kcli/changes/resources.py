@@ -10,6 +10,7 @@ from kcli.changes import outcomes
 from kcli.changes.journal import ChangeEntry, Document, Journal
 from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.client.admin import Admin
+from kcli.client.connection import Connection
 from kcli.client.model import ZERO_ID
 from kcli.client.model.results import recreation_error
 from kcli.errors import BrokerError, Failure
@@ -24,13 +25,15 @@ TopicIds = Mapping[str, str]
 class Resources(ABC, Generic[Key, Value]):
     """Reads and changes one kind of cluster resource, such as topic configs, as a mapping of keys to values.
 
-    may_lag    whether a read may return a stale value: brokers learn of most changes from the controller
-    entry      the id of the journal entry that recorded the change, once there is one
+    may_lag     whether a read may return a stale value: brokers learn of most changes from the controller
+    entry       the id of the journal entry that recorded the change, once there is one
+    connection  the connection to their cluster, if that is not the one that the command connects to
     """
 
     journal: ClassVar[Journal[ChangeEntry] | None] = None
     may_lag: ClassVar[bool] = True
     entry: str | None = None
+    connection: Connection | None = None
 
     @abstractmethod
     def read(self, keys: Collection[Key]) -> Mapping[Key, Value]:
@@ -61,7 +64,7 @@ class Resources(ABC, Generic[Key, Value]):
 
     def approve(self) -> None:
         """Raise ChangeNotAllowed unless these resources may be changed."""
-        guard.approve_change()
+        guard.approve_change(self.connection)
 
     def topic(self, key: Key) -> str | None:
         """Return the topic whose deletion also removes this resource, or None."""
@@ -114,8 +117,9 @@ class Resources(ABC, Generic[Key, Value]):
 class ClusterResources(Resources[Key, Value]):
     """Resources that are read and changed by requests of Kafka's protocol."""
 
-    def __init__(self, admin: Admin) -> None:
+    def __init__(self, admin: Admin, connection: Connection | None = None) -> None:
         self.admin = admin
+        self.connection = connection
 
     def pause(self, seconds: float) -> None:
         self.admin.pause(seconds)

@@ -75,7 +75,7 @@ PHRASES: Mapping[str, Mapping[str, str]] = {
     "groups": {
         **_GROUP_PHRASES,
         **{action: f"groups {action}" for action in ("list", "describe", "delete")},
-        **{action: f"consumer-groups {action}" for action in ("reset-offsets", "delete-offsets", "copy")},
+        **{action: f"consumer-groups {action}" for action in ("reset-offsets", "delete-offsets", "copy", "undo")},
         **dict.fromkeys(("offsets", "status"), "groups describe"),
         "--describe": "groups describe",
         "--delete": "groups delete",

@@ -17,7 +17,7 @@ from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
 from tests.support.servers.broker import Broker
 from tests.support.waiting import free_port, until
-from tests.support.workloads.clients import consume, create_topic, produce
+from tests.support.workloads.clients import consume, create_topic, librdkafka_consumer, produce
 from tests.support.workloads.keyed_application import KeyedApplication
 
 
@@ -229,6 +229,19 @@ def test_keys_with_a_new_id_stay_in_the_partitions_that_their_application_has_ch
     KeyedApplication(source.bootstrap, topic).send({"key": key, "partition": key[-1] // 60} for key in keys)
     (warning,) = copy(f"{topic} --schemas")["warnings"]
     assert ("keep their partitions" in warning, target.decoded(topic)) == (True, source.decoded(topic))
+
+
+@pytest.mark.long
+def test_groups_follow_records_with_new_schema_ids_unless_their_keys_move(source, target, copy) -> None:
+    plain, keyed = (create_topic(source.bootstrap, partitions=2) for _ in range(2))
+    prefix = framing.prefix(source.registry.register(f"{plain}-value", avro("Count", count="int")))
+    produce(source.bootstrap, plain, [prefix + b"\2"] * 5)
+    KeyedApplication(source.bootstrap, keyed).put(account_keys(source, keyed), b"open")
+    with librdkafka_consumer(source.bootstrap, {"group.id": plain}) as consumer:
+        offsets = [confluent_kafka.TopicPartition(topic, 0, 3) for topic in (plain, keyed)]
+        consumer.commit(offsets=offsets, asynchronous=False)
+    assert copy(f"{plain} --schemas --groups {plain}")["groups"][0]["partitions"][0]["targetOffset"] == 3
+    assert "get another schema ID, and move to other partitions" in copy(f"{keyed} --schemas --groups {plain}", 1)
 
 
 @pytest.mark.long

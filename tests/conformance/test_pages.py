@@ -121,6 +121,7 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r"^tracking-backup +shipments +1 +3$",
         ],
         "docs/guides/copy.md": [r"^Source: 1000 records, checksum (\w{8})\nTarget: 1000 records, checksum \1$"],
+        "docs/guides/move-a-topic.md": [r"^Moved group invoicing in 3 partitions, with a backlog of 600 ", r"^600$"],
         "docs/guides/looking-into-logs.md": [
             r"^timestamp: \d+ offset: 999$",
             r"^Offset 13 is in the batch at position \d+\.$",

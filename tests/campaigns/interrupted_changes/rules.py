@@ -90,7 +90,8 @@ class Judge:
             return
         outcomes = [entry.get("outcome", "done") for entry in observed.history]
         has_result = all(observed.facts.get(key) == self._clean.facts.get(key) for key in self._planned)
-        if not outcomes and changed_keys(self._start, observed.facts) & self._planned:
+        recorded = {key for key in self._planned if key[0] not in self._stage.scenario.without_entry}
+        if not outcomes and changed_keys(self._start, observed.facts) & recorded:
             yield "the history lacks a change that was made"
         if outcomes == ["done"] and not has_result:
             yield "the history calls a change done that was not made"

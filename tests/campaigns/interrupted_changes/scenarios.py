@@ -47,6 +47,7 @@ class Scenario(NamedTuple):
     topic          the topic that a colleague replaces or appends to; None if the command is not about a topic
     is_repeatable  whether a second call requests the same state, rather than a further change
     ignored        kinds of facts that a repeated request may change
+    without_entry  kinds of facts that the command changes before the part that its journal entry records
     """
 
     line: str
@@ -58,6 +59,7 @@ class Scenario(NamedTuple):
     layout: Layout = Layout()
     is_repeatable: bool = True
     ignored: tuple[str, ...] = ()
+    without_entry: tuple[str, ...] = ()
 
 
 async def replace_topic(cluster, name):
@@ -320,6 +322,13 @@ SCENARIOS = [
     Scenario("manifest undo --yes", OTHER_RETENTION, ORDERS, before=("manifest apply kafka.yaml --yes",)),
     Scenario(FILL, None, ORDERS, is_repeatable=False),
     Scenario("copy orders --to-topic bystander", None, ORDERS, topic="bystander"),
+    Scenario(
+        "copy orders --to-topic twin --groups billing",
+        None,
+        (*ORDERS, "topics create twin --partitions 2", reset("consumer-groups", "billing", 1)),
+        topic="twin",
+        without_entry=("records",),
+    ),
     Scenario(
         "dead-letters replay orders.DLT",
         None,

@@ -392,6 +392,22 @@ KEEPING_DATA = (
         tests=("tests/conformance/test_copy.py::test_a_filtered_copy_stops_before_it_exceeds_the_retention_bytes",),
     ),
     GuardBug(
+        name="a-moved-group-skips-deleted-copies",
+        file="kcli/commands/copy/alignment.py",
+        old="return original.is_tombstone or original.key in self._later_keys",
+        new="return True",
+        harm="a group is moved past records that it has not read",
+        tests=("tests/unit/kcli/commands/copy/test_alignment.py",),
+    ),
+    GuardBug(
+        name="a-group-with-members-is-moved",
+        file="kcli/commands/copy/run.py",
+        old="groups.require_inactive()",
+        new="pass",
+        harm="a cutover begins while the consumers still read the source",
+        tests=("tests/conformance/test_copy_groups.py::test_groups_leave_a_read_only_cluster_only_without_members",),
+    ),
+    GuardBug(
         name="a-copy-misses-its-late-records",
         file="kcli/commands/copy/duplicates.py",
         old="if time_ms >= self._oldest_ms or not self._unread:",

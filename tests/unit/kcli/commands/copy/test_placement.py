@@ -38,6 +38,14 @@ JOURNAL_OF_2_0 = JOURNAL_OF_1_2 | {
     "ends": {"untilMs": 1000, "partitions": [["a", 0]]},
     "sizes": [["b", 0, 50]],
 }
+JOURNAL_OF_3_0 = JOURNAL_OF_2_0 | {
+    "history": {
+        "ranges": [["a", 0, 0, 5]],
+        "left": [["a", 0, 2, 3]],
+        "producerIds": [1, 9],
+        "targets": [["b", 0, 1, 4, 0]],
+    }
+}
 
 
 def placed(partitioner: str | None, key_count: int = 60) -> dict[int, set[bytes]]:
@@ -87,11 +95,18 @@ def test_a_hash_is_recognized_before_the_new_partitions_of_a_topic_have_records(
     assert recognize(placed(LIBRDKAFKA), 7) == ("consistent", 60, 60)
 
 
-@pytest.mark.parametrize("document", [JOURNAL_OF_1_2, JOURNAL_OF_2_0])
+@pytest.mark.parametrize("document", [JOURNAL_OF_1_2, JOURNAL_OF_2_0, JOURNAL_OF_3_0])
 def test_the_journal_of_each_release_is_saved_again_unchanged(document) -> None:
     validate(document, SCHEMA)
     saved = json.loads(json.dumps(journal.to_document(journal.from_document(document))))
     assert {"subject": {}, **saved} == document
+
+
+def test_any_earlier_record_may_be_a_copy_if_a_journal_has_no_history() -> None:
+    writes = [["b", 0, 1, 0, 5, 5, 2, 0], ["b", 1, 1, 0, 0, 3, 2, 0]]
+    fields = {"round": JOURNAL_OF_2_0["round"] | {"writes": writes}, "left": [[["a", 0, 2, 3], "too large"]]}
+    history = journal.history_of(journal.from_document(JOURNAL_OF_2_0 | fields))
+    assert history == ((("a", 0, 0, 5),), (("a", 0, 2, 3),), {1}, {("b", 0): (0, 0, 5), ("b", 1): (3, 0, 0)})
 
 
 def test_a_journal_has_the_partitioners_and_the_ends_of_ranges() -> None:

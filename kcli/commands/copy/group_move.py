@@ -1,0 +1,223 @@
+"""`kcli copy --groups`: checks the groups before a copy, and commits their offsets in the target after it."""
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping, Sequence
+
+from kcli.changes.execution import Change, NoPrompt, execute_change
+from kcli.changes.resources import topic_ids
+from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
+from kcli.client.model.groups import EMPTY, CommittedOffset
+from kcli.command_line import options, suggestions
+from kcli.command_line.advice_lines import advice_line
+from kcli.command_line.conventions import NOTHING_CHANGED
+from kcli.commands.copy import render_groups as render
+from kcli.commands.copy.alignment import NoPosition, Position
+from kcli.commands.copy.journal import CopyState
+from kcli.commands.copy.plan import Route
+from kcli.commands.copy.positions import PositionFinder, Translation
+from kcli.commands.copy.render_groups import GroupResult, PartitionMove
+from kcli.errors import BrokerError, ConfigurationError, Failure
+from kcli.groups import lookup
+from kcli.groups.changes import CommittedOffsets, GroupPartition
+from kcli.printing import print_message
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.report import Report
+from kcli_protocol.errors import ErrorCode
+
+# A group's offsets by source partition. None: it has committed only in other partitions of the topic.
+SourceOffsets = Mapping[TopicPartition, CommittedOffset | None]
+
+
+def check_routes(routes: Collection[Route], topics_with_new_keys: Collection[str]) -> None:
+    """Raise ConfigurationError unless each target partition gets the records of exactly one source partition."""
+    sources = Counter(route.target for route in routes)
+    for route in routes:
+        if route.by_key:
+            raise ConfigurationError(*render.other_partition_count(route))
+        if route.moves_new_keys and route.source in topics_with_new_keys:
+            raise ConfigurationError(*render.keys_move(route))
+        if sources[route.target] > 1:
+            raise ConfigurationError(*render.shared_target(route.target))
+
+
+class GroupMove:
+    """Moves consumer groups to the copy of `partitions`. It never changes their offsets in the source.
+
+    The constructor reads the groups on both sides, and raises Failure if one is unknown or cannot be read.
+    """
+
+    def __init__(
+        self,
+        groups: Sequence[str],
+        partitions: Sequence[TopicPartition],
+        source_admin: Admin,
+        target_admin: Admin,
+        finder: PositionFinder,
+    ) -> None:
+        self._groups = groups
+        self._partitions = partitions
+        self._source_admin = source_admin
+        self._target_admin = target_admin
+        self._finder = finder
+        self._warnings = dict[str, None]()
+        self._resources = CommittedOffsets(target_admin, finder.target_cluster.connection)
+        self._problems = self._active_groups()
+        self._offsets = self._source_offsets()
+        with finder.target_cluster.named_in_failures():
+            self._target_offsets = _committed_offsets(target_admin, groups)
+
+    def require_inactive(self) -> None:
+        """Raise Failure if a group has members on either side."""
+        if self._problems:
+            lines = [render.failure(group, problem) for group, problem in self._problems.items()]
+            raise Failure("\n".join(lines), f"{NOTHING_CHANGED} {render.STOP_CONSUMERS}")
+
+    def with_preview(self, report: Report, ranges: Sequence[OffsetRange]) -> Report:
+        """Add each group's backlog up to the ends of `ranges` to the report of a dry run. Raises Failure."""
+        whole = self._finder.source.existing_parts([part._replace(start=0) for part in ranges])
+        logs = {log.topic_partition: log for log in whole}
+        results = []
+        for group, offsets in self._offsets.items():
+            moves = []
+            for tp, committed in offsets.items():
+                backlog = max(logs[tp].end - max(logs[tp].start, _offset(committed)), 0)
+                moves.append(PartitionMove(tp, committed and committed.offset, None, backlog))
+            results.append(GroupResult(group, moves, self._problems.get(group)))
+        advice = render.STOP_CONSUMERS if self._problems else None
+        return render.with_groups(report._replace(advice=advice), results, (), dry_run=True)
+
+    def overwritten_offsets(self, earlier: CopyState | None) -> list[str]:
+        """Return a sentence for each group whose offsets in the target would change. Raises Failure.
+
+        An offset that an earlier run has committed stays, unless the group has consumed on either side since.
+        """
+        existing = {
+            (group, tp): current.offset
+            for group, offsets in self._offsets.items()
+            for tp in offsets
+            if (current := self._target_offsets[group].get(self._finder.target_of(tp)))
+        }
+        committed = defaultdict[TopicPartition, set[int]](set)
+        for group, tp in existing:
+            offset = _offset(self._offsets[group][tp])
+            is_copied = earlier and tp in earlier.remaining and offset <= earlier.remaining[tp].start
+            if earlier and is_copied and self._finder.target_of(tp) in earlier.history.targets:
+                committed[tp].add(offset)
+        translations = self._finder.translate(committed, earlier) if earlier and committed else {}
+        overwritten = defaultdict[str, list[TopicPartition]](list)
+        for (group, tp), target_offset in existing.items():
+            positions = translations[tp].positions if tp in translations else {}
+            position = positions.get(_offset(self._offsets[group][tp]))
+            if not isinstance(position, Position) or position.offset != target_offset:
+                overwritten[group].append(self._finder.target_of(tp))
+        return [render.overwrites(group, partitions) for group, partitions in overwritten.items()]
+
+    def commit(self, report: Report, state: CopyState) -> Report:
+        """Commit the offsets of each group whose positions are all exact, and add the results to the copy's report."""
+        options.report_journal_entry(None)
+        results = [GroupResult(group, (), render.INCOMPLETE) for group in self._groups]
+        if state.is_complete:
+            try:
+                results = self._commit(state)
+            except Failure as failure:
+                results = [GroupResult(group, (), suggestions.failure_text(failure)) for group in self._groups]
+        for warning in self._warnings:
+            print_message(warning)
+        report = render.with_groups(report, results, self._warnings, dry_run=False)
+        if self._resources.entry is None:
+            return report
+        cluster = suggestions.without_implied(suggestions.printable_options(self._finder.target_cluster.options))
+        undo = advice_line(("undo", self._resources.entry), cluster)
+        return report._replace(advice=f"To undo the commits: {undo}")
+
+    def _commit(self, state: CopyState) -> list[GroupResult]:
+        finder = self._finder
+        with finder.target_cluster.named_in_failures():
+            ids = topic_ids(self._target_admin, set(finder.names.values()))
+        # The applications may have run during the copy.
+        source_offsets = self._source_offsets()
+        committed = defaultdict[TopicPartition, set[int]](set)
+        for offsets in source_offsets.values():
+            for tp, offset in offsets.items():
+                committed[tp].add(_offset(offset))
+        translations = finder.translate(committed, state)
+        results = {group: _result(group, offsets, translations) for group, offsets in source_offsets.items()}
+        active = self._active_groups()
+        for group, offsets in self._source_offsets().items():
+            if group in active or offsets != source_offsets[group]:
+                problem = active.get(group, render.CONSUMED)
+                results[group] = GroupResult(group, (), f"{problem}\n{render.STOP_CONSUMERS}")
+        previous = dict[GroupPartition, CommittedOffset | None]()
+        new = dict[GroupPartition, CommittedOffset | None]()
+        for group, result in results.items():
+            for move in result.partitions:
+                target = finder.target_of(move.partition)
+                current = self._target_offsets[group].get(target)
+                if move.target_offset is not None and (current is None or current.offset != move.target_offset):
+                    # A leader epoch belongs to one log, but the metadata belongs to the application.
+                    original = source_offsets[group][move.partition] or CommittedOffset(0)
+                    previous[group, target] = current
+                    new[group, target] = original.without_epoch()._replace(offset=move.target_offset)
+                if translations[move.partition].has_other_records:
+                    self._warnings[render.other_records(target.topic)] = None
+        with finder.target_cluster.named_in_failures():
+            change = Change(self._resources, previous, new, "copy", ids, is_derived=True)
+            errors = execute_change(change, NoPrompt.CONFIRMED)
+        for (group, target), error in errors.items():
+            if error is not None:
+                results[group] = GroupResult(group, (), render.commit_failed(target, error.message))
+        return list(results.values())
+
+    def _active_groups(self) -> dict[str, str]:
+        """Return a sentence for each group that has members on either side. Raises Failure."""
+        failed: lookup.Failed = {}
+        at_source = lookup.describe_groups(self._source_admin, self._groups, failed)
+        for group in self._groups:
+            if group in failed:
+                # Described alone, it raises its error, with a suggestion for a mistyped name.
+                lookup.describe_groups(self._source_admin, [group], {})
+        active = dict[str, str]()
+        with self._finder.target_cluster.named_in_failures():
+            for group, description in self._target_admin.describe_groups(self._groups).items():
+                if isinstance(description, BrokerError):
+                    if description.code != ErrorCode.GROUP_ID_NOT_FOUND:
+                        raise description
+                elif description.state != EMPTY:
+                    active[group] = render.has_members("target")
+        return active | {group: render.has_members("source") for group in at_source if at_source[group].state != EMPTY}
+
+    def _source_offsets(self) -> dict[str, SourceOffsets]:
+        """Return each group's offsets in the copied partitions of the topics that it consumes. Raises Failure."""
+        offsets = dict[str, SourceOffsets]()
+        for group, committed in _committed_offsets(self._source_admin, self._groups).items():
+            topics = {tp.topic for tp in committed}
+            offsets[group] = {tp: committed.get(tp) for tp in self._partitions if tp.topic in topics}
+            if not offsets[group]:
+                raise ConfigurationError(*render.no_offsets(group, sorted(self._finder.names)))
+        return offsets
+
+
+def _committed_offsets(admin: Admin, groups: Sequence[str]) -> Mapping[str, Mapping[TopicPartition, CommittedOffset]]:
+    failed: lookup.Failed = {}
+    offsets = lookup.committed_offsets(admin, groups, failed)
+    if failed:
+        raise next(iter(failed.values()))
+    return offsets
+
+
+def _offset(committed: CommittedOffset | None) -> int:
+    """Return the offset from which a group has not read. Without a commit, it has read nothing."""
+    return committed.offset if committed else 0
+
+
+def _result(group: str, offsets: SourceOffsets, translations: Mapping[TopicPartition, Translation]) -> GroupResult:
+    moves = []
+    unknown = dict[TopicPartition, NoPosition]()
+    for tp, committed in offsets.items():
+        position = translations[tp].positions[_offset(committed)]
+        if isinstance(position, Position):
+            moves.append(PartitionMove(tp, committed and committed.offset, position.offset, position.backlog))
+        else:
+            unknown[tp] = position
+    return GroupResult(group, (), render.no_positions(unknown)) if unknown else GroupResult(group, moves)
