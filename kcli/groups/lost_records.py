@@ -7,13 +7,11 @@ from collections.abc import Iterable, Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.groups import CommittedOffset
+from kcli.client.model.groups import Commit
 from kcli.client.model.offsets import LogPosition
 from kcli.errors import BrokerError
 from kcli.groups.lookup import Failed
 from kcli_protocol.errors import ErrorCode
-
-Commit = tuple[TopicPartition, CommittedOffset]
 
 
 def first_lost_offsets(

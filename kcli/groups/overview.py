@@ -7,6 +7,7 @@ from kcli.client.model import TopicPartition
 from kcli.client.model.groups import (
     SHARE_TYPE,
     STREAMS_TYPE,
+    Commit,
     CommittedOffset,
     Group,
     GroupListing,
@@ -19,7 +20,7 @@ from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import unknown
 from kcli.errors import BrokerError
 from kcli.groups import lookup
-from kcli.groups.lost_records import Commit, first_lost_offsets
+from kcli.groups.lost_records import first_lost_offsets
 from kcli.groups.options import DescribeRequest
 from kcli.groups.render import overview as render
 from kcli.groups.render.overview import GroupOverview, PartitionRow

@@ -9,7 +9,7 @@ from kcli.client.model import ConfigResource, TopicPartition
 from kcli.errors import BrokerError
 from kcli.groups import lag
 from kcli.groups.lag import Failed
-from kcli.groups.render.lag import unreadable_topics
+from kcli.groups.render.lag import replaced_records, unreadable_topics
 from kcli.printing import print_message
 from kcli.topics import factors
 from kcli.topics.plan.selection import combine_descriptions
@@ -61,10 +61,13 @@ def _lag(admin: Admin, failed: Failed) -> Rows:
     lags = lag.lags(admin, polled, None)
     if note := unreadable_topics(lags, polled.failed):
         print_message(note)
+    for line in replaced_records(lags):
+        print_message(line)
     for group in lags:
         for part in group.partitions or ():
             seconds = None if part.lag_ms is None else part.lag_ms / 1000
-            yield group.group, part.topic, part.partition, part.committed, part.end, part.lag, seconds
+            records = part.lag if part.first_lost_offset is None else None
+            yield group.group, part.topic, part.partition, part.committed, part.end, records, seconds
     failed |= polled.failed
 
 

@@ -22,6 +22,15 @@ def test_a_recreated_topic_has_no_negative_rate(tmp_path) -> None:
     assert state.topics["orders"].records_in == 0
 
 
+def test_a_lag_is_a_lower_bound_if_the_log_has_lost_records_before_the_offset(tmp_path) -> None:
+    regrown = ORDERS + "log orders 0 0 9\nepoch orders 0 3 4\ngroup g Classic consumer Empty\ncommit g orders 0 {} 2"
+    (before_loss,), (after_loss,) = (
+        compute_state(None, poll(tmp_path, regrown.format(offset)), {}).groups for offset in (4, 9)
+    )
+    assert (before_loss.lag, before_loss.is_complete) == (5, True)
+    assert (after_loss.lag, after_loss.is_complete, after_loss.lag_ms) == (0, False, None)
+
+
 def test_values_of_an_unreachable_broker_are_unknown(tmp_path) -> None:
     state = state_after(tmp_path, ORDERS, ORDERS + "mute 2")
     assert state.topics["orders"].size is None
