@@ -4,6 +4,8 @@ librdkafka writes the sources, commits the groups' offsets and reads the targets
 """
 
 import json
+import os
+import signal
 from collections.abc import Mapping
 from pathlib import Path
 from random import Random
@@ -125,6 +127,17 @@ def test_overwriting_the_offsets_of_a_group_needs_a_confirmation(broker, copy, k
     assert committed(broker, source, f"new-{source}") == {0: 9}
 
 
+def test_a_group_that_has_read_on_in_the_source_is_moved_again_only_with_a_confirmation(broker, copy, kcli) -> None:
+    source = consumed_topic(broker, 300)
+    line = f"{source} --to-prefix new- --create --groups {source}"
+    copy(line)
+    produce(broker.bootstrap, source, [b"read", b"unread"])
+    commit(broker, source, source, {0: 301})
+    assert "already has offsets" in kcli(f"copy {line}")[1]
+    copy(f"{line} --yes")
+    assert committed(broker, source, f"new-{source}") == {0: 301}
+
+
 @pytest.mark.parametrize(
     ("options", "message"),
     [
@@ -218,6 +231,27 @@ def test_no_group_is_moved_by_a_copy_that_has_stopped(broker, copy) -> None:
     source, target = consumed_topic(broker, 0), create_topic(broker.bootstrap, retention_bytes="500")
     data = copy(f"{source} --to-topic {target} --grep value --groups {source}", exit_code=1)
     assert (data["groups"][0]["error"], committed(broker, source, target)) == ("The copy is not complete.", {})
+
+
+@pytest.mark.long
+def test_offsets_that_groups_commit_during_the_copy_are_followed_but_not_overwritten(broker, tmp_path) -> None:
+    """The rate limit keeps the copy running until it is stopped for the commits."""
+    source, target = consumed_topic(broker, 7), create_topic(broker.bootstrap)
+    for _ in range(4):
+        produce(broker.bootstrap, source, [bytes(50_000)])
+    other = f"{source}-other"
+    commit(broker, other, source, {0: 304})
+    options = f"--limit-rate 100kB -X max.partition.fetch.bytes=1000 -b {broker.bootstrap}"
+    line = f"copy {source} --to-topic {target} --groups {source},{other} {options}"
+    with RunningKcli(*line.split(), XDG_STATE_HOME=str(tmp_path)) as running:
+        until(lambda: b"Copying" in running.stderr, WAIT_S, "the copy")
+        os.kill(running.process.pid, signal.SIGSTOP)
+        commit(broker, source, source, {0: 303})
+        commit(broker, other, target, {0: 1})
+        os.kill(running.process.pid, signal.SIGCONT)
+        result = running.wait()
+    assert (result.returncode, b"committed other offsets in the target meanwhile" in result.stderr) == (1, True)
+    assert [committed(broker, group, target) for group in (source, other)] == [{0: 303}, {0: 1}]
 
 
 def test_a_group_follows_a_copy_that_version_2_0_has_begun(broker, copy, tmp_path) -> None:

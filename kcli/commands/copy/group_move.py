@@ -19,7 +19,7 @@ from kcli.commands.copy.positions import PositionFinder, Translation
 from kcli.commands.copy.render_groups import GroupResult, PartitionMove
 from kcli.errors import BrokerError, ConfigurationError, Failure
 from kcli.groups import lookup
-from kcli.groups.changes import CommittedOffsets, GroupPartition
+from kcli.groups.changes import CommittedOffsets, GroupPartition, Offsets
 from kcli.printing import print_message
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.report import Report
@@ -60,17 +60,16 @@ class GroupMove:
         self._source_admin = source_admin
         self._target_admin = target_admin
         self._finder = finder
-        self._warnings = dict[str, None]()
+        self._topics_with_other_records = set[str]()
         self._resources = CommittedOffsets(target_admin, finder.target_cluster.connection)
-        self._problems = self._active_groups()
+        self._active_before = self._active_groups()
         self._offsets = self._source_offsets()
-        with finder.target_cluster.named_in_failures():
-            self._target_offsets = _committed_offsets(target_admin, groups)
+        self._target_offsets = self._read_target_offsets()
 
     def require_inactive(self) -> None:
         """Raise Failure if a group has members on either side."""
-        if self._problems:
-            lines = [render.failure(group, problem) for group, problem in self._problems.items()]
+        if self._active_before:
+            lines = [render.failure(group, problem) for group, problem in self._active_before.items()]
             raise Failure("\n".join(lines), f"{NOTHING_CHANGED} {render.STOP_CONSUMERS}")
 
     def with_preview(self, report: Report, ranges: Sequence[OffsetRange]) -> Report:
@@ -83,8 +82,8 @@ class GroupMove:
             for tp, committed in offsets.items():
                 backlog = max(logs[tp].end - max(logs[tp].start, _offset(committed)), 0)
                 moves.append(PartitionMove(tp, committed and committed.offset, None, backlog))
-            results.append(GroupResult(group, moves, self._problems.get(group)))
-        advice = render.STOP_CONSUMERS if self._problems else None
+            results.append(GroupResult(group, moves, self._active_before.get(group)))
+        advice = render.STOP_CONSUMERS if self._active_before else None
         return render.with_groups(report._replace(advice=advice), results, (), dry_run=True)
 
     def overwritten_offsets(self, earlier: CopyState | None) -> list[str]:
@@ -98,13 +97,15 @@ class GroupMove:
             for tp in offsets
             if (current := self._target_offsets[group].get(self._finder.target_of(tp)))
         }
-        committed = defaultdict[TopicPartition, set[int]](set)
-        for group, tp in existing:
-            offset = _offset(self._offsets[group][tp])
-            is_copied = earlier and tp in earlier.remaining and offset <= earlier.remaining[tp].start
-            if earlier and is_copied and self._finder.target_of(tp) in earlier.history.targets:
-                committed[tp].add(offset)
-        translations = self._finder.translate(committed, earlier) if earlier and committed else {}
+        translations = dict[TopicPartition, Translation]()
+        if earlier and existing:
+            committed = defaultdict[TopicPartition, set[int]](set)
+            for group, tp in existing:
+                offset = _offset(self._offsets[group][tp])
+                is_known = tp in earlier.remaining and self._finder.target_of(tp) in earlier.history.targets
+                if is_known and offset <= earlier.remaining[tp].start:
+                    committed[tp].add(offset)
+            translations = self._finder.translate(committed, earlier)
         overwritten = defaultdict[str, list[TopicPartition]](list)
         for (group, tp), target_offset in existing.items():
             positions = translations[tp].positions if tp in translations else {}
@@ -122,9 +123,10 @@ class GroupMove:
                 results = self._commit(state)
             except Failure as failure:
                 results = [GroupResult(group, (), suggestions.failure_text(failure)) for group in self._groups]
-        for warning in self._warnings:
+        warnings = [render.other_records(topic) for topic in sorted(self._topics_with_other_records)]
+        for warning in warnings:
             print_message(warning)
-        report = render.with_groups(report, results, self._warnings, dry_run=False)
+        report = render.with_groups(report, results, warnings, dry_run=False)
         if self._resources.entry is None:
             return report
         cluster = suggestions.without_implied(suggestions.printable_options(self._finder.target_cluster.options))
@@ -143,11 +145,8 @@ class GroupMove:
                 committed[tp].add(_offset(offset))
         translations = finder.translate(committed, state)
         results = {group: _result(group, offsets, translations) for group, offsets in source_offsets.items()}
-        active = self._active_groups()
-        for group, offsets in self._source_offsets().items():
-            if group in active or offsets != source_offsets[group]:
-                problem = active.get(group, render.CONSUMED)
-                results[group] = GroupResult(group, (), f"{problem}\n{render.STOP_CONSUMERS}")
+        for group, problem in self._changed_groups(source_offsets).items():
+            results[group] = GroupResult(group, (), f"{problem}\n{render.STOP_CONSUMERS}")
         previous = dict[GroupPartition, CommittedOffset | None]()
         new = dict[GroupPartition, CommittedOffset | None]()
         for group, result in results.items():
@@ -160,7 +159,7 @@ class GroupMove:
                     previous[group, target] = current
                     new[group, target] = original.without_epoch()._replace(offset=move.target_offset)
                 if translations[move.partition].has_other_records:
-                    self._warnings[render.other_records(target.topic)] = None
+                    self._topics_with_other_records.add(target.topic)
         with finder.target_cluster.named_in_failures():
             change = Change(self._resources, previous, new, "copy", ids, is_derived=True)
             errors = execute_change(change, NoPrompt.CONFIRMED)
@@ -168,6 +167,24 @@ class GroupMove:
             if error is not None:
                 results[group] = GroupResult(group, (), render.commit_failed(target, error.message))
         return list(results.values())
+
+    def _changed_groups(self, translated: Mapping[str, SourceOffsets]) -> dict[str, str]:
+        """Return a sentence for each group that has run since its offsets were read. Raises Failure."""
+        problems = dict[str, str]()
+        target_offsets = self._read_target_offsets()
+        for group, offsets in self._source_offsets().items():
+            if offsets != translated[group] or offsets.keys() != self._offsets[group].keys():
+                problems[group] = render.has_committed("source")
+            elif target_offsets[group] != self._target_offsets[group]:
+                problems[group] = render.has_committed("target")
+        return problems | self._active_groups()
+
+    def _read_target_offsets(self) -> dict[str, Offsets]:
+        """Return each group's offsets in the partitions that get copies. Raises Failure."""
+        partitions = set(map(self._finder.target_of, self._partitions))
+        with self._finder.target_cluster.named_in_failures():
+            committed = _committed_offsets(self._target_admin, self._groups)
+        return {group: {tp: offsets[tp] for tp in offsets.keys() & partitions} for group, offsets in committed.items()}
 
     def _active_groups(self) -> dict[str, str]:
         """Return a sentence for each group that has members on either side. Raises Failure."""
@@ -198,7 +215,7 @@ class GroupMove:
         return offsets
 
 
-def _committed_offsets(admin: Admin, groups: Sequence[str]) -> Mapping[str, Mapping[TopicPartition, CommittedOffset]]:
+def _committed_offsets(admin: Admin, groups: Sequence[str]) -> Mapping[str, Offsets]:
     failed: lookup.Failed = {}
     offsets = lookup.committed_offsets(admin, groups, failed)
     if failed:

@@ -14,7 +14,6 @@ from kcli.text.units import count_of
 
 REPEAT = "To commit the missing offsets, run the same command again."
 INCOMPLETE = "The copy is not complete."
-CONSUMED = "It has just committed other offsets in the source."
 STOP_CONSUMERS = "Stop the consumers, and run the same command again."
 DRAIN = "Or copy without --groups, and let the groups finish the source before they switch."
 READ_ON = "Let the group consume the source beyond these offsets, stop it, and run the same command again."
@@ -84,6 +83,10 @@ def no_offsets(group: str, topics: Sequence[str]) -> tuple[str, str]:
 
 def has_members(side: str) -> str:
     return f"It has members in the {side} cluster."
+
+
+def has_committed(side: str) -> str:
+    return f"It has committed other offsets in the {side} meanwhile."
 
 
 def overwrites(group: str, partitions: Sequence[TopicPartition]) -> str:
