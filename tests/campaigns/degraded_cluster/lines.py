@@ -78,8 +78,8 @@ WRONG_ADVICE = "unregister|Hanging|No problems:"
 OWN_ACLS = r"deny|^app:|^- |\.acls\.app"
 # Without a topic's configs, produce rates are sampled instead of being derived from the timestamps.
 RATES = r"(?i)BytesPerSecond|sampled|traffic|^(\d+ )?before |^after |its share"
-# Rates depend on the time of the run.
-TRAFFIC = r"(?i)traffic|last \d|--throughput"
+# The rates of a new topic depend on its age.
+TRAFFIC = r"traffic|last TIME|--throughput"
 
 VIEWS = [
     Line("topics --list", never="no topics"),

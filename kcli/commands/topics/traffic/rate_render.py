@@ -32,7 +32,9 @@ def cells(rates: Rates) -> tuple[str, str]:
 
 def _cell(bounds: Range, *, is_size: bool) -> str:
     figure = bounds.best_bound
-    text = format_size(round(figure)) if is_size and is_on_terminal() and not 0 < figure < 1 else _number(figure)
+    text = _number(figure)
+    if is_size and is_on_terminal():
+        text = f"{text} bytes" if 0 < figure < 10 else format_size(round(figure))
     if bounds.value is not None:
         return text
     if not (figure and is_on_terminal()):

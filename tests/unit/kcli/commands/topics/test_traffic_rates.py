@@ -200,4 +200,4 @@ def test_a_hot_partition_gets_more_than_twice_the_mean_of_the_others(records, si
 
 def test_a_small_rate_is_not_shown_as_zero():
     with on_terminal(80):
-        assert rate_render.cells(Rates(Range(1 / 3600, 1 / 3600), Range(0.02, 0.02))) == ("0.00028", "0.020")
+        assert rate_render.cells(Rates(Range(1 / 3600, 1 / 3600), Range(0.02, 0.02))) == ("0.00028", "0.020 bytes")
