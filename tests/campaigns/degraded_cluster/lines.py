@@ -79,14 +79,14 @@ OWN_ACLS = r"deny|^app:|^- |\.acls\.app"
 # Without a topic's configs, produce rates are sampled instead of being derived from the timestamps.
 RATES = r"(?i)BytesPerSecond|sampled|traffic|^(\d+ )?before |^after |its share"
 # The rates of a new topic depend on its age.
-TRAFFIC = r"traffic|last TIME|--throughput"
+TRAFFIC = r"traffic|last TIME|--throughput|^(\d+|total) (>=)?0\.\d+ "
 
 VIEWS = [
     Line("topics --list", never="no topics"),
     Line("topics list", DESCRIBE, "orders", never="There are no topics", sample="without any permission"),
     Line("topics list --sizes", DESCRIBE, "orders", sample="without Topic:DescribeConfigs"),
     Line("topics list --traffic", DESCRIBE, "orders", varies=TRAFFIC),
-    Line("topics describe events --traffic", f"{CONFIGS} {READ}", "events", varies=TRAFFIC),
+    Line("topics describe events --traffic", DESCRIBE, "events", varies=TRAFFIC),
     Line("topics --describe --topic orders", CONFIGS, "orders"),
     Line("topics --describe --unavailable-partitions", CONFIGS, "events"),
     Line("topics describe --under-replicated-partitions", CONFIGS, "events"),

@@ -1,10 +1,11 @@
 """Which batches of a topic to read, and the statistics of these batches. Everything here is pure."""
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Collection, Iterable, Mapping
 from math import ceil
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, OldMessageFormat, decompress_records, last_header, split_batches
 from kcli.commands.topics.traffic.rates import Log
 from kcli.errors import Failure
@@ -23,6 +24,19 @@ class Percentiles(NamedTuple):
     p99: int
 
 
+class SentBatch(NamedTuple):
+    """A batch as its producer has sent it.
+
+    plain_bytes   the size of its records before compression
+    record_sizes  how many records have each size of key and value
+    """
+
+    header: Header
+    plain_bytes: int
+    record_sizes: Counter[int]
+    has_line_breaks: bool
+
+
 class CodecUse:
     """The batches of one codec, and the bytes of their records before and after compression."""
 
@@ -37,10 +51,10 @@ class CodecUse:
 
 
 class BatchStatistics:
-    """Counts the batches that producers have sent. The size of a record is that of its key and value."""
+    """Counts the batches that producers have sent."""
 
-    def __init__(self) -> None:
-        self.read_bytes = 0
+    def __init__(self, read_bytes: int) -> None:
+        self.read_bytes = read_bytes
         self.partitions: set[int] = set()
         self.batch_sizes = Counter[int]()
         self.record_counts = Counter[int]()
@@ -51,33 +65,22 @@ class BatchStatistics:
         self.tiny_batches = 0
         self.has_line_breaks = False
 
-    def add(self, partition: int, name: str, data: bytes, end: int) -> None:
-        """Count the fetched batches that begin before the offset `end`. Raises Failure."""
-        for header, batch in whole_batches(data, name):
-            # Compaction leaves batches with fewer records than their producer has sent.
-            if header.base_offset < end and not header.is_control and header.count > header.last_offset_delta:
-                try:
-                    self._add_batch(header, decompress_records(header.codec, batch[HEADER_SIZE:]))
-                except Rejected as error:
-                    raise Corrupt(f"The batch at offset {header.base_offset} of {name} is corrupt") from error
-                self.partitions.add(partition)
-
-    def _add_batch(self, header: Header, records: bytes) -> None:
-        for record in body.records(records, header):
-            value = record.value or b""
-            self.record_sizes[len(record.key or b"") + len(value)] += 1
-            self.has_line_breaks = self.has_line_breaks or b"\n" in value
-        self.batch_sizes[header.size] += 1
-        self.record_counts[header.count] += 1
-        self.tiny_batches += len(records) < TINY_BATCH_BYTES
-        use = self.codecs.setdefault(CODECS[header.codec], CodecUse())
-        use.batches += 1
-        use.plain_bytes += len(records)
-        use.stored_bytes += header.size - HEADER_SIZE
-        if header.producer_id < 0:
-            self.batches_without_producer_id += 1
-        else:
-            self.producer_ids.add(header.producer_id)
+    def add(self, partition: int, batches: Iterable[SentBatch]) -> None:
+        for header, plain_bytes, record_sizes, has_line_breaks in batches:
+            self.partitions.add(partition)
+            self.batch_sizes[header.size] += 1
+            self.record_counts[header.count] += 1
+            self.record_sizes.update(record_sizes)
+            self.tiny_batches += plain_bytes < TINY_BATCH_BYTES
+            self.has_line_breaks |= has_line_breaks
+            use = self.codecs.setdefault(CODECS[header.codec], CodecUse())
+            use.batches += 1
+            use.plain_bytes += plain_bytes
+            use.stored_bytes += header.size - HEADER_SIZE
+            if header.producer_id < 0:
+                self.batches_without_producer_id += 1
+            else:
+                self.producer_ids.add(header.producer_id)
 
     @property
     def batches(self) -> int:
@@ -98,21 +101,36 @@ def percentiles(counts: Counter[int]) -> Percentiles:
     return Percentiles(values[len(values) // 2], values[len(values) * 99 // 100])
 
 
-def whole_batches(data: bytes, name: str) -> list[tuple[Header, memoryview]]:
-    """Return the complete batches of a fetch response. Raises Failure."""
+def sent_batches(data: bytes, name: str, end: int) -> list[SentBatch]:
+    """Return the producers' batches in a fetch response that begin before the offset `end`. Raises Failure."""
     try:
         last_header(memoryview(data))
+        return [
+            _decoded(header, batch)
+            for header, batch in split_batches(memoryview(data), name)
+            # Compaction leaves batches with fewer records than their producer has sent.
+            if header.base_offset < end and not header.is_control and header.count > header.last_offset_delta
+        ]
     except OldMessageFormat:
-        raise Failure(f"{name} has messages in a format from before Kafka 0.11, which has no batches") from None
-    return list(split_batches(memoryview(data), name))
+        raise Failure("The messages have a format from before Kafka 0.11, which has no batches") from None
+    except Rejected as error:
+        raise Corrupt("A record batch has invalid records") from error
 
 
-def bytes_per_offset(data: bytes, name: str) -> float:
-    """Return the mean size of the offsets in a fetch response; 0 if it has no complete batch. Raises Failure."""
-    headers = [header for header, _ in whole_batches(data, name)]
-    if not headers:
-        return 0
-    return sum(header.size for header in headers) / (headers[-1].next_offset - headers[0].base_offset)
+def _decoded(header: Header, batch: memoryview) -> SentBatch:
+    records = decompress_records(header.codec, batch[HEADER_SIZE:])
+    sizes = Counter[int]()
+    has_line_breaks = False
+    for record in body.reader(records, header):
+        value = record.value or b""
+        sizes[len(record.key or b"") + len(value)] += 1
+        has_line_breaks = has_line_breaks or b"\n" in value
+    return SentBatch(header, len(records), sizes, has_line_breaks)
+
+
+def bytes_per_record(batches: Collection[SentBatch]) -> float:
+    """Return the mean stored size of a record; 0 without batches."""
+    return sum(batch.header.size for batch in batches) / max(1, sum(batch.header.count for batch in batches))
 
 
 def busiest_partitions(logs: Mapping[int, Log], limit: int) -> dict[int, int]:
@@ -126,7 +144,9 @@ def busiest_partitions(logs: Mapping[int, Log], limit: int) -> dict[int, int]:
     return {index: count for index, count in Counter(offsets).most_common(limit) if count > 0}
 
 
-def offsets_to_read(offered: Mapping[int, int], offset_bytes: float, max_bytes: int) -> dict[int, int]:
+def offsets_to_read(
+    offered: Mapping[TopicPartition, int], record_bytes: float, max_bytes: int
+) -> dict[TopicPartition, int]:
     """Reduce all partitions by the same factor, so that each keeps its weight and fills at most half of `max_bytes`."""
-    share = min(1, MAX_OFFSETS / sum(offered.values()), max_bytes / 2 / max(1, offset_bytes) / max(offered.values()))
-    return {index: ceil(count * share) for index, count in offered.items()}
+    share = min(1, MAX_OFFSETS / sum(offered.values()), max_bytes / 2 / max(1, record_bytes) / max(offered.values()))
+    return {partition: ceil(count * share) for partition, count in offered.items()}

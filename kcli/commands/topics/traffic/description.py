@@ -1,10 +1,10 @@
 """The part of `kcli topics describe` that --traffic adds: a section of text and some JSON fields for each topic."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any, NamedTuple
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import Topic
 from kcli.command_line.suggestions import suggest_command
 from kcli.commands.topics.traffic import batch_render, rate_render
 from kcli.commands.topics.traffic.batch_queries import MAX_PARTITIONS, query_batches
@@ -46,8 +46,8 @@ class TrafficDescription(NamedTuple):
         }
 
 
-def describe_traffic(admin: Admin, leaders: Mapping[TopicPartition, int | None], since_ms: int) -> TrafficDescription:
-    traffic = query_traffic(admin, leaders, since_ms)
+def describe_traffic(admin: Admin, topics: Collection[Topic], since_ms: int) -> TrafficDescription:
+    traffic = query_traffic(admin, topics, since_ms)
     if len(traffic.topics) > MAX_PARTITIONS:
         return TrafficDescription(traffic.topics, {}, traffic.failures)
     batches, failures = query_batches(admin, traffic.topics)

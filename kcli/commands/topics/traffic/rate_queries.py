@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, TopicPartition
+from kcli.client.model import ConfigResource, Topic, TopicPartition
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.offsets import LogPosition, Lookup
 from kcli.client.model.results import broker_errors, successes
@@ -15,6 +15,7 @@ from kcli.commands.topics.sizes import leader_bytes, positions, with_leaders
 from kcli.commands.topics.traffic import rates
 from kcli.commands.topics.traffic.rates import Log, LogSample, Period, Rates, Storage, TopicTraffic
 from kcli.errors import BrokerError, ConfigurationError
+from kcli.reassignments.rules.partition_status import leaders_by_partition
 from kcli.records.ranges.options import parse_time
 from kcli.topics.plan.internal_topics import POLICY
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
@@ -44,13 +45,11 @@ def parse_since(text: str | None) -> int:
     return since_ms
 
 
-def query_traffic(admin: Admin, leaders: Mapping[TopicPartition, int | None], since_ms: int) -> Traffic:
-    """Return the rates of these partitions. It reads no records, and takes at least SAMPLE_MS."""
-    led, failed = with_leaders(leaders)
+def query_traffic(admin: Admin, described: Collection[Topic], since_ms: int) -> Traffic:
+    """Return the rates of these topics. It reads no records, and takes at least SAMPLE_MS."""
+    led, failed = with_leaders(leaders_by_partition(described))
     period, sample_ms, logs = _sample_logs(admin, led, since_ms, failed)
-    indexes: dict[str, list[int]] = {}
-    for topic, index in leaders:
-        indexes.setdefault(topic, []).append(index)
+    indexes = {topic.name: [partition.id for partition in topic.partitions] for topic in described}
     periods = {
         topic: rates.covered_period(_of_topic(logs, topic, indexes[topic]).values(), period) for topic in indexes
     }

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from kcli.client.model import ConfigEntry, TopicPartition
+from kcli.client.model import ZERO_ID, ConfigEntry, Partition, Topic, TopicPartition
 from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.client.model.offsets import LogPosition
 from kcli.client.model.transactions import ActiveProducer
@@ -17,6 +17,7 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.thorough import seeds
 
 PARTITION = TopicPartition("orders", 0)
+ORDERS = Topic("orders", ZERO_ID, (Partition(0, 1, (1,), (1,)),))
 START_MS = 1_700_000_000_000
 PERIOD_MS = 60_000
 STEP_MS = 20
@@ -80,7 +81,7 @@ class SteadyLog:
 def traffic_of(monkeypatch):
     def query(log, period_ms=PERIOD_MS):
         monkeypatch.setattr(time, "time_ns", lambda: log.now_ms * 1_000_000)
-        return query_traffic(log, {PARTITION: 1}, log.now_ms - period_ms).topics["orders"]
+        return query_traffic(log, [ORDERS], log.now_ms - period_ms).topics["orders"]
 
     return query
 
@@ -119,7 +120,7 @@ def test_a_steady_rate_is_known_for_the_time_that_the_log_covers(traffic_of, fie
         ({"shift_ms": lambda offset: -86_400_000}, Caveat.OLD_TIMESTAMPS),
         ({"shift_ms": lambda offset: -10_000}, Caveat.OLD_TIMESTAMPS),
         ({"shift_ms": lambda offset: 10_000}, Caveat.FUTURE_TIMESTAMPS),
-        ({"shift_ms": lambda offset: 86_400_000 * (offset == 5)}, Caveat.FUTURE_TIMESTAMPS),
+        ({"shift_ms": lambda offset: 86_400_000 * (offset == 0)}, Caveat.FUTURE_TIMESTAMPS),
         ({"shift_ms": lambda offset: 150_000 * (offset == 0)}, Caveat.UNORDERED_TIMESTAMPS),
         ({"shift_ms": lambda offset: 150_000 * (offset == 5), "idle_ms": 0}, Caveat.UNORDERED_TIMESTAMPS),
         ({"start": 8800}, Caveat.DELETED),
