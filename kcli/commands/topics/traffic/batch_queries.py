@@ -76,7 +76,7 @@ class _Reader:
 
     def counts_after(self, probes: Mapping[TopicPartition, list[SentBatch]]) -> dict[TopicPartition, int]:
         """Return how many offsets to read from the partitions whose record sizes these batches have shown."""
-        counts = {}
+        counts: dict[TopicPartition, int] = {}
         for topic in self._topics:
             offered = {partition: self.offered[partition] for partition in probes if partition.topic == topic}
             if offered:

@@ -11,6 +11,7 @@ from kcli_protocol.records.batch import Record
 from kcli_protocol.records.build import build
 
 END = 1000
+LAST_OFFSET_DELTA = slice(23, 27)
 
 
 class Leader:
@@ -33,7 +34,10 @@ def statistics_of(leader, ends=None):
 
 
 def batch(*offsets, size=10):
-    return bytes(build([Record(offset, 0, b"k", bytes(size)) for offset in offsets]))
+    """A batch with these offsets. As after compaction, its header spans those that are missing between them."""
+    data = bytearray(build([Record(0, 0, b"k", bytes(size))] * len(offsets), base_offset=offsets[0]))
+    data[LAST_OFFSET_DELTA] = (offsets[-1] - offsets[0]).to_bytes(4)
+    return bytes(data)
 
 
 def test_only_complete_batches_before_the_end_count_unless_compaction_has_changed_them():
