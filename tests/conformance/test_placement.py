@@ -4,6 +4,8 @@ import json
 from collections import Counter
 from pathlib import Path
 
+import pytest
+
 from tests.support.servers.broker import kcli
 from tests.support.servers.cluster import Cluster
 from tests.support.servers.nodes import Node
@@ -11,6 +13,7 @@ from tests.support.servers.nodes import Node
 DEFAULTS = {"num.partitions": "4", "default.replication.factor": "2", "min.insync.replicas": "2"}
 
 
+@pytest.mark.timeout(300)  # for three nodes of Apache Kafka
 def test_new_partitions_follow_the_rules_of_the_context(tmp_path: Path, broker_kind: type[Node]) -> None:
     def run(*words: str, exit_code: int = 0) -> tuple[str, str]:
         result = kcli(*words, XDG_CONFIG_HOME=str(tmp_path / "config"), XDG_STATE_HOME=str(tmp_path / "state"))
