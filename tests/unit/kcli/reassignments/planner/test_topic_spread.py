@@ -145,6 +145,15 @@ def test_a_disk_that_would_be_nearly_full_and_fuller_than_the_others_gets_nothin
     assert sum(4 in replicas for replicas in balancing.balance(layout).values()) == count
 
 
+def test_saving_copies_does_not_undo_the_spread_over_the_other_disks() -> None:
+    """Moves of empty partitions are worth no bytes, so only the bounds of the annealing keep them."""
+    layout = with_disks(text("0:1 1:1 2:1 3:1 4:1 5:1 6:1"), 50, 50, 50, 90)
+    sizes = (3, 0, 3, 5, 0, 2, 5)
+    layout = layout._replace(sizes={partition: GB * sizes[partition.partition] for partition in layout.partitions})
+    after = layout.after(balancing.balance(layout))
+    assert sorted(Counter(after.partitions.values()).values()) == [2, 2, 3]
+
+
 def test_a_nearly_full_disk_gets_new_replicas_only_if_racks_require_it() -> None:
     def new_replicas(brokers: str) -> list[int]:
         layout = with_disks(text("0:12 1:21", brokers), 50, 50, 50, 90)
