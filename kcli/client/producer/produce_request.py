@@ -88,7 +88,7 @@ class SingleBatchRequest:
         # After that: base offset, append time and start offset; record errors, message, tagged fields; throttle time.
         self._success_layout = struct.Struct(f">{len(self._success)}sq16x4si")
 
-    def encode(self, batch: tuple[bytes, bytes]) -> tuple[bytes, bytes, bytes]:
+    def encode(self, batch: tuple[bytes, Buffer]) -> tuple[bytes, Buffer, bytes]:
         """The body of the request for a batch, which is given as its header and its records."""
         header, records = batch
         size = len(header) + len(records)

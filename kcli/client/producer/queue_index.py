@@ -4,6 +4,7 @@ With keys and thousands of partitions, nearly all queues only wait: for linger.m
 visits none of them. Each queue reports its own changes, so no caller can add a batch that is never sent.
 """
 
+from collections.abc import Iterator
 from typing import Generic, Protocol, TypeVar
 
 
@@ -40,17 +41,18 @@ class QueueIndex(Generic[Queue]):
         if queue.waiting_count:
             self._due[queue] = None
 
-    def due(self, now_ms: float, linger_ms: float) -> list[Queue]:
-        """Return the queues that have a closed batch to send, or a batch that has been open for `linger_ms`."""
+    def due(self, now_ms: float, linger_ms: float) -> Iterator[Queue]:
+        """Yield the queues that have a closed batch to send, or a batch that has been open for `linger_ms`."""
         due = self._due
         for queue, opened_ms in self._opened_ms.items():
             if now_ms - opened_ms < linger_ms:
                 break
             due[queue] = None
-        queues = [queue for queue in due if not queue.has_nothing_to_send(now_ms, linger_ms)]
-        if len(queues) < len(due):
-            self._due = dict.fromkeys(queues)
-        return queues
+        for queue in list(due):
+            if queue.has_nothing_to_send(now_ms, linger_ms):
+                due.pop(queue, None)
+            else:
+                yield queue
 
     def with_next_timers(self, now_ms: float, open_ms: float) -> list[Queue]:
         """Return the queues whose timers may have ended, or end next.

@@ -299,17 +299,23 @@ class Sender:
         """
         requests: dict[BrokerConnection, list[tuple[PartitionSender, QueuedBatch]]] = {}
         sizes: dict[BrokerConnection, int] = {}
+        full = set[BrokerConnection]()  # they take no further batch now, while thousands of queues may be due
+        self._drop_outdated_senders()
         for queue in self._index.due(now_ms, self._linger_ms):
-            sender = self._ready_sender(queue)
-            if sender is None:
+            sender = self._partition_senders.get(queue) or self._new_sender(queue)
+            if sender is None or (connection := sender.connection) in full:
                 continue
-            size = sizes.get(sender.connection, 0) + queue.next_size + BATCH_OVERHEAD_BYTES + len(queue.topic)
-            if size > self._configs.max_request and sender.connection in requests:
-                continue
-            for batch in self._next_batches(sender, now_ms, 1):
-                self._index.on_sent(queue)
-                requests.setdefault(sender.connection, []).append((sender, batch))
-                sizes[sender.connection] = size
+            size = sizes.get(connection, 0) + queue.next_size + BATCH_OVERHEAD_BYTES + len(queue.topic)
+            has_room = size <= self._configs.max_request if connection in requests else sender.room > 0
+            if not has_room:
+                full.add(connection)
+                if len(full) == len(self._network.topology.nodes):
+                    break
+            elif self._producer_ids.prepare(queue):
+                for batch in self._next_batches(sender, now_ms, 1):
+                    self._index.on_sent(queue)
+                    requests.setdefault(connection, []).append((sender, batch))
+                    sizes[connection] = size
         for batches in requests.values():
             if len(batches) == 1:
                 batches[0][0].send([batches[0][1]], now_ms)
@@ -332,12 +338,15 @@ class Sender:
 
     def _ready_sender(self, queue: PartitionQueue) -> PartitionSender | None:
         """Return the PartitionSender of a queue that has something to send, or None if it has to wait."""
+        self._drop_outdated_senders()
+        sender = self._partition_senders.get(queue) or self._new_sender(queue)
+        return sender if sender and sender.room and self._producer_ids.prepare(queue) else None
+
+    def _drop_outdated_senders(self) -> None:
         state = self._network.changes, self._producer_ids.produce_version
         if self._senders_made_for != state:
             self._senders_made_for = state
             self._partition_senders.clear()
-        sender = self._partition_senders.get(queue) or self._new_sender(queue)
-        return sender if sender and sender.room and self._producer_ids.prepare(queue) else None
 
     def _report_leaderless(self, queue: PartitionQueue) -> None:
         """Notify the user once of partitions that have had no leader for longer than an election takes."""

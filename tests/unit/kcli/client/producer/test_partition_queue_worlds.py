@@ -85,7 +85,7 @@ class World:
             self.arrive(link)
         else:
             self.respond(link)
-        assert self.index.due(self.now, linger_ms=0) == ([self.box] if self.box.waiting_count else [])
+        assert list(self.index.due(self.now, linger_ms=0)) == ([self.box] if self.box.waiting_count else [])
 
     def change_cluster(self) -> None:
         while self.leader.requests and self.rng.random() < 0.9:

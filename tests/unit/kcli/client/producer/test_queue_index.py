@@ -23,17 +23,17 @@ def opened_at(index: QueueIndex, *times_ms: int) -> list[PartitionQueue]:
 def test_open_batches_are_due_after_the_linger_time_that_applies_now() -> None:
     index = QueueIndex()
     queues = opened_at(index, 0, 10, 20)
-    assert [index.due(25, linger_ms) for linger_ms in (100, 15, math.inf, 0)] == [[], queues[:2], [], queues]
+    assert [list(index.due(25, linger_ms)) for linger_ms in (100, 15, math.inf, 0)] == [[], queues[:2], [], queues]
 
 
 def test_queue_that_has_sent_waits_behind_the_others() -> None:
     index = QueueIndex()
     busy = outbox(1, 1, index=index)
     (quiet,) = opened_at(index, 0)
-    assert index.due(5, linger_ms=5) == [busy, quiet]
+    assert list(index.due(5, linger_ms=5)) == [busy, quiet]
     busy.next_batches(5, 1, linger_ms=5)
     index.on_sent(busy)
-    assert index.due(5, linger_ms=5) == [quiet, busy]
+    assert list(index.due(5, linger_ms=5)) == [quiet, busy]
 
 
 def test_timers_are_those_of_closed_batches_of_overdue_open_batches_and_of_the_next_one() -> None:
