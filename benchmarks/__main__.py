@@ -12,6 +12,7 @@ from benchmarks import parts
 from benchmarks.bench import Unavailable
 from benchmarks.measures import machine
 from benchmarks.parts import say
+from kcli.perf.workers import warn_of_interpreted_kernels
 from tests.support.apache_kafka import kafka
 
 SMOKE_SCALE = 0.01
@@ -29,6 +30,7 @@ def main() -> int:
     parser.add_argument("--smoke", action="store_true", help="Run everything that is installed, at its smallest size.")
     options = parser.parse_args()
     rounds, scale = (1, SMOKE_SCALE) if options.smoke else (options.rounds, options.scale)
+    warn_of_interpreted_kernels()
     say(f"{machine()}. Medians at scale {scale:g}.")
     say(f"{'':52}  {'kcli':>10} {'other':>10}        ratio  (rounds)")
     has_skipped = False

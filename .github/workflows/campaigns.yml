@@ -8,6 +8,10 @@ on:
 permissions:
   contents: read
 
+# A build that cannot compile the kernels fails, instead of leaving them interpreted.
+env:
+  KCLI_KERNELS: compiled
+
 jobs:
   # All parts of `make release-check`, with new seeds. The job `windows` replaces the part that uses Wine.
   release-check:
@@ -25,7 +29,7 @@ jobs:
           - degraded-cluster older-versions cluster-states slow-responses
           - moves
           - sim
-          - chaos
+          - chaos fuzz
           - conformance
           - differential
           - kafka-releases degraded-kafka
@@ -62,7 +66,7 @@ jobs:
           .venv/bin/pip install gssapi
           chmod o+x "$HOME"
       - run: >-
-          sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME"
+          sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" KCLI_KERNELS=compiled
           make release-check PART='${{ matrix.parts }}' TEST_SEED=${{ github.run_number }}
       - if: always()
         uses: actions/upload-artifact@v4

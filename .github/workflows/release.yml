@@ -8,8 +8,12 @@ on:
 permissions:
   contents: read
 
+# A build that cannot compile the kernels fails, instead of leaving them interpreted.
+env:
+  KCLI_KERNELS: compiled
+
 jobs:
-  packages:
+  sdist:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -17,25 +21,45 @@ jobs:
       - uses: actions/setup-python@v6
         with:
           python-version-file: .python-version
-      - name: Build the sdist, and the wheel from the sdist
-        run: pipx run --spec build pyproject-build && pipx run twine check --strict dist/*
+      - name: Build the sdist
+        run: pipx run --spec build pyproject-build --sdist && pipx run twine check --strict dist/*
       - name: Check the version
         run: |
           test -f "dist/kcli_kafka-$GITHUB_REF_NAME.tar.gz"
           grep --line-regexp --extended-regexp "## $GITHUB_REF_NAME \([0-9]{4}-[0-9]{2}-[0-9]{2}\)" CHANGELOG.md
-      - name: Use the wheel outside the source tree
+      - name: Install the sdist outside the source tree
         working-directory: ${{ runner.temp }}
         run: |
           python -m venv installed
           . installed/bin/activate
-          pip install --quiet "$GITHUB_WORKSPACE"/dist/*.whl
+          pip install --quiet "$GITHUB_WORKSPACE"/dist/*.tar.gz
           kcli --version | grep --fixed-strings "kcli $GITHUB_REF_NAME "
           kcli cluster run -- sh -ec 'kcli topics create first; seq 3 | kcli produce first; kcli consume first --last 1 > last.txt'
           test "$(cat last.txt)" = 3
       - uses: actions/upload-artifact@v4
         with:
-          name: packages
+          name: sdist
           path: dist
+
+  # There is no pure wheel: installers would prefer it to the sdist, and leave the kernels interpreted.
+  wheels:
+    needs: sdist
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-latest, macos-15-intel, windows-2025]
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: sdist
+      # pyproject.toml has the options.
+      - run: pipx run cibuildwheel "kcli_kafka-$GITHUB_REF_NAME.tar.gz"
+        shell: bash
+      - uses: actions/upload-artifact@v4
+        with:
+          name: wheels for ${{ matrix.runner }}
+          path: wheelhouse
 
   image:
     runs-on: ubuntu-24.04

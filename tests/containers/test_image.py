@@ -52,6 +52,7 @@ def test_container_without_arguments_runs_a_broker_and_stops_cleanly(docker: Eng
     kafka = docker.run("plain", {})
     wait_until_serving(kafka)
     assert kafka.is_healthy()
+    assert "interpreted" not in kafka.sh("kcli --version")
     kafka.sh("nc -z localhost 9092")  # a usual health check of compose files
     kafka.sh("/opt/kafka/bin/kafka-topics.sh --bootstrap-server localhost:9092 --create --topic orders")
     assert kafka.sh("kafka-topics --bootstrap-server localhost:9092 --list") == "orders\n"

@@ -46,6 +46,18 @@ def test_second_hosts_up_changes_nothing(cluster: Network) -> None:
     assert [line.split()[1:3] for line in output.splitlines()[1:]] == [[name, "9092"] for name in NAMES]
 
 
+def test_a_host_compiles_its_missing_kernels_or_the_start_says_why_it_cannot(cluster: Network) -> None:
+    host = cluster["h2"]
+    builds = "/var/lib/kafka/program/*/kcli_protocol/records/compiled/*"
+    host.sh(f"rm {builds}/batch_kernel.*.so; cd {builds}; mv batch_kernel.c saved; echo '#error none' > batch_kernel.c")
+    result = cluster.admin.run("kcli hosts restart h2 --yes")
+    assert (result.returncode, "the broker on h2 has interpreted kernels" in result.stderr) == (0, True)
+    assert "interpreted" in host.sh("/var/lib/kafka/kcli --version")
+    host.sh(f"cd {builds}; mv saved batch_kernel.c")
+    assert "interpreted" not in cluster.admin.run("kcli hosts restart --rolling --yes").stderr
+    assert "interpreted" not in host.sh("/var/lib/kafka/kcli --version")
+
+
 def test_hosts_up_applies_a_manifest(cluster: Network) -> None:
     admin = cluster.admin
     admin.sh("echo 'topics: {filled: {replicas: 3}}' > kafka.yaml")

@@ -9,7 +9,7 @@ from kcli.cluster.cluster_health import connection_to, describe_quorum, wait_unt
 from kcli.cluster.rolling_restarts import restart_in_turn
 from kcli.command_line.progress import ProgressLine
 from kcli.command_line.suggestions import suggest_command
-from kcli.commands.hosts.model import Host, HostState
+from kcli.commands.hosts.model import KAFKA, Host, HostState
 from kcli.commands.hosts.plan import host_files
 from kcli.commands.hosts.plan.changes import written_listener
 from kcli.commands.hosts.plan.description import ADVERTISED, CONTROLLER_LISTENER
@@ -17,6 +17,8 @@ from kcli.commands.hosts.sessions import Sessions
 from kcli.commands.hosts.voter_changes import wait_for_address
 from kcli.doctor.stopping import wait_for_restart
 from kcli.errors import Failure
+from kcli.printing import print_message
+from kcli_protocol.kernels import COMPILER_OPTIONS
 
 SERVE_S = 330.0  # for nodes to stop, and to start again
 CHECK_INTERVAL_S = 2.0  # between two checks whether started nodes have ended
@@ -26,15 +28,33 @@ def serve(
     sessions: Sessions, hosts: Sequence[Host], steps: Sequence[str], states: Mapping[str, HostState]
 ) -> dict[str, Any]:
     """Run `steps` ("stop", "start" or both) for the Kafka nodes on each host; return None or a Failure per host."""
+    cluster = sessions.cluster
+    compiler_problems: dict[str, str] = {}
 
     def serve_host(host: Host) -> None:
+        session = sessions.on(host)
+        if "start" in steps and cluster.server != KAFKA:
+            launcher = cluster.path(host_files.LAUNCHER)
+            response = session.request(
+                "compile-kernels",
+                timeout_s=SERVE_S,
+                home=cluster.directory,
+                launcher=launcher,
+                options=COMPILER_OPTIONS,
+            )
+            if response["problem"]:
+                compiler_problems[host.name] = response["problem"]
         unit = host_files.UNIT if states[host.name].uses_systemd else None
-        cluster = sessions.cluster
-        sessions.on(host).request(
-            "serve", timeout_s=SERVE_S, home=cluster.directory, cluster=cluster.id, unit=unit, steps=steps
-        )
+        session.request("serve", timeout_s=SERVE_S, home=cluster.directory, cluster=cluster.id, unit=unit, steps=steps)
 
-    return sessions.each(hosts, serve_host, "Stopping" if "stop" in steps else "Starting")
+    results = sessions.each(hosts, serve_host, "Stopping" if "stop" in steps else "Starting")
+    for name, problem in sorted(compiler_problems.items()):
+        print_message(
+            f"Warning: the broker on {name} has interpreted kernels, and needs more CPU time: {problem}.\n"
+            "To compile them, install a C compiler and Python's headers there, and run: "
+            + suggest_command("hosts", "restart", "--rolling")
+        )
+    return results
 
 
 def wait_for_cluster(

@@ -112,6 +112,7 @@ PARTS = {
     "moves-guard": campaign("reassignments --only guard", 1),
     # The same holds for the 19 entries of the simulator's mix of worlds.
     **split("sim-worlds", 5, ReleasePart("python -m tests.sim --seeds 2000 {shard}", 4)),
+    "fuzz": campaign("fuzz_kernels", 11),
     "chaos-faults": campaign(f"chaos --seconds 540 {CHAOS_SEED}", 11),
     "chaos-cloning": campaign(f"chaos.cloning --seed {FIRST_SEED}", 6),
     "chaos-copying": campaign(f"chaos.copying {CHAOS_SEED}", 3),

@@ -24,10 +24,12 @@ from kcli.commands.hosts.ssh import host_packages
 from kcli.commands.hosts.ssh.remote.host_state import own_platform
 from kcli.errors import ConfigurationError, Failure
 from kcli.files import documents
+from kcli_protocol import kernels
 
 DISTRIBUTION = "kcli-kafka"
 OWN_PACKAGES = ("kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server")
 SCHEMAS = "kcli/schemas"
+KERNEL_BUILDS = "kcli_protocol/records/compiled/"
 EXCLUDED = frozenset({"__pycache__", "bin", "..", "tests", "test"})  # directories of packages that hosts do not need
 OPTIONAL_PACKAGES = ("numpy",)  # brokers use them if they are installed
 REQUIREMENT = re.compile(r"[A-Za-z0-9._-]+")
@@ -53,9 +55,10 @@ class Program(NamedTuple):
     def pack(self, file: IO[bytes]) -> None:
         """Write the program as a compressed archive. Raises Failure if pip cannot download a package."""
         with tarfile.open(fileobj=file, mode="w:gz", compresslevel=COMPRESSION_LEVEL) as archive:
-            for name, path in self.own_files:
+            is_same_platform = host_packages.can_use(self.made_for, own_platform())
+            for name, path in (*self.own_files, *_kernel_files(with_builds=is_same_platform)):
                 archive.add(os.path.realpath(path), name, recursive=False)
-            if host_packages.can_use(self.made_for, own_platform()):
+            if is_same_platform:
                 for name, path in _installed_files(self.needed):
                     archive.add(os.path.realpath(path), name, recursive=False)
             else:
@@ -147,8 +150,17 @@ def _source_files(package: str) -> Iterator[tuple[str, str]]:
     for name, path in _files_below(os.path.dirname(spec.origin), package):
         if name == SCHEMAS:  # a text file, in a checkout without symbolic links
             yield from _files_below(str(documents.schema_directory()), SCHEMAS)
-        else:
+        elif not name.startswith(KERNEL_BUILDS):  # they are not in the digest, since no two compilers agree
             yield name, path
+
+
+def _kernel_files(*, with_builds: bool) -> Iterator[tuple[str, str]]:
+    """Yield the kernels' C files, which a host can compile, and perhaps their builds, as `_source_files` does."""
+    directory = kernels.build_directory()
+    for name in kernels.NAMES:
+        paths = [f"{directory}/{name}.c", *([kernels.compiled_file(directory, name)] if with_builds else [])]
+        for path in filter(os.path.exists, paths):
+            yield f"{KERNEL_BUILDS}{os.path.basename(directory)}/{os.path.basename(path)}", path
 
 
 def _files_below(root: str, root_in_archive: str) -> Iterator[tuple[str, str]]:

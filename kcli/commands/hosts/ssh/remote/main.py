@@ -5,7 +5,7 @@ import os
 import sys
 from collections.abc import Callable
 
-from kcli.commands.hosts.ssh.remote import files, host_state, operator_lock, ports, service
+from kcli.commands.hosts.ssh.remote import files, host_state, kernels, operator_lock, ports, service
 from kcli.commands.hosts.ssh.remote.messages import MARK, Rejection, Request, Response
 
 
@@ -20,6 +20,7 @@ def main() -> None:
         "reach": ports.reach,
         "write": files.write,
         "unpack": files.unpack,
+        "compile-kernels": kernels.compile_kernels,
         "query": service.query,
         "call": service.call,
         "serve": service.serve,

@@ -1,0 +1,224 @@
+"""The kernels, each compiled and interpreted."""
+
+import os
+import shutil
+import subprocess
+import sys
+from itertools import accumulate
+from pathlib import Path
+from random import Random
+
+import pytest
+from kafka.partitioner.default import murmur2
+from kafka.record.default_records import DefaultRecordBatch
+
+from kcli_protocol import kernels
+from kcli_protocol.errors import Rejected
+from kcli_protocol.records import batch_kernel, body, build, record_kernel
+from kcli_protocol.records.batch import HEADER_SIZE, Record, crc32c, header
+from tests.support import kernel_cases
+from tests.support.kernel_cases import ANY_TIME, NOW_MS, Kernels, fields, outcomes, random_input, random_log, varint
+from tests.support.thorough import seeds
+
+INTERPRETED = kernel_cases.interpreted()
+COMPILED = Kernels(batch_kernel, record_kernel)
+needs_compiler = pytest.mark.skipif(
+    not kernels.are_compiled() and os.environ.get("KCLI_KERNELS") != "compiled", reason="The kernels are not compiled"
+)
+
+
+@pytest.fixture(params=["interpreted", pytest.param("compiled", marks=needs_compiler)])
+def loaded(request: pytest.FixtureRequest) -> Kernels:
+    result = COMPILED if request.param == "compiled" else INTERPRETED
+    assert [module.__file__.endswith(".py") for module in result] == [request.param == "interpreted"] * 2
+    return result
+
+
+def batch_of(*records: bytes, base_offset: int = 0, base_ms: int = NOW_MS) -> bytes:
+    """Return a batch of records that are given without their lengths."""
+    head = header(build.build([Record(0, base_ms, None, None)] * len(records), base_offset=base_offset))
+    return build.assemble(head, b"".join(varint(len(record)) + record for record in records))
+
+
+def raw_record(time_delta: int = 0, offset_delta: int = 0, content: bytes = b"\1\1\0") -> bytes:
+    return b"\0" + varint(time_delta) + varint(offset_delta) + content
+
+
+@needs_compiler
+@pytest.mark.parametrize("seed", seeds(10, thorough=300))
+def test_compiled_and_interpreted_kernels_have_the_same_results_and_errors(seed: int) -> None:
+    rng = Random(seed)
+    for _ in range(80):
+        data = random_input(rng)
+        assert outcomes(COMPILED, data) == outcomes(INTERPRETED, data), data.hex()
+
+
+@pytest.mark.parametrize("seed", seeds(5, thorough=100))
+def test_records_are_read_and_written_as_kafka_python_reads_them(loaded: Kernels, seed: int) -> None:
+    rng = Random(seed)
+    for _ in range(40):
+        log = random_log(rng)
+        expected = [(*fields(record)[:4], tuple(record.headers)) for data in log for record in DefaultRecordBatch(data)]
+        assert list(map(fields, loaded.record.RecordReader(b"".join(log)))) == expected
+
+        writer = loaded.record.RecordWriter(0)
+        assert not writer.add_all(loaded.record.RecordReader(b"".join(log)), 1 << 20)
+        head = header(log[0])._replace(attributes=0, base_offset=0, base_timestamp=writer.base_ms, count=writer.count)
+        copies = DefaultRecordBatch(build.assemble(head, writer.records()))
+        assert [(*fields(record)[1:4], tuple(record.headers)) for record in copies] == [row[1:] for row in expected]
+        assert writer.max_ms == max(row[1] for row in expected)
+
+
+def test_keys_are_hashed_as_kafka_python_hashes_them(loaded: Kernels) -> None:
+    keys = [Random(size).randbytes(size) for size in range(40)] + [b"\xff" * size for size in range(9)]
+    assert loaded.record.murmur2_partitions(keys, 1000) == [(murmur2(key) & 0x7FFFFFFF) % 1000 for key in keys]
+
+
+def test_a_run_of_batches_ends_before_any_corrupt_byte(loaded: Kernels) -> None:
+    values = [b"a", b"bb", bytes(5000), b"c", b"d"]
+    log = [build.build([Record(0, 5, None, value)], base_offset=offset) for offset, value in enumerate(values)]
+    starts = list(accumulate(map(len, log), initial=0))
+    data = bytearray(b"".join(log))
+    assert loaded.batch.end_of_similar(memoryview(data), 0, len(data), crc32c) == len(data)
+    assert loaded.batch.end_of_similar(memoryview(data), 0, starts[3], crc32c) == starts[4]
+    assert loaded.batch.end_of_similar(memoryview(data), 0, starts[3] - 1, crc32c) == starts[3]
+    for index in range(1, len(log)):
+        for at in (16, 17, 20, 21, 24, 25, 60, len(log[index]) - 1):
+            corrupt = bytearray(data)
+            corrupt[starts[index] + at] ^= 0x10
+            assert loaded.batch.end_of_similar(memoryview(corrupt), 0, len(data), crc32c) == starts[index]
+
+
+def test_intact_batches_pass_one_crc_together(loaded: Kernels) -> None:
+    """Otherwise each would be checked again alone, which only takes longer."""
+    data = b"".join(kernel_cases.random_batch(Random(seed), seed, oddity=0) for seed in range(9))
+    assert loaded.batch.are_intact(bytearray(data + b"rest"), len(data), crc32c)
+
+
+def test_a_summary_leaves_out_missing_and_overridden_timestamps(loaded: Kernels) -> None:
+    batches = [
+        build.build([Record(0, -1, None, b"")]),
+        build.build([Record(0, 30, None, b""), Record(0, 40, None, b"")]),
+        build.build([Record(0, 1, None, b""), Record(0, 35, None, b"")], timestamp_type=1),
+    ]
+    summary = loaded.batch.BatchSummary()
+    summary.add(b"".join(batches))
+    assert (summary.batches, summary.records, summary.max_count, summary.first_ms, summary.last_ms) == (3, 5, 2, 30, 40)
+
+
+def test_all_fields_are_printed(loaded: Kernels) -> None:
+    record = loaded.record
+    data = build.build([Record(0, 1000, b"key", None), Record(0, 0, None, b"value")], base_offset=9)
+    pieces = [record.OFFSET, b" ", record.TIMESTAMP, b" ", record.KEY_SIZE, record.KEY, record.VALUE_SIZE, record.VALUE]
+    assert record.RecordReader(data).format([*pieces, b"\n"], b"~", 9, 11) == b"9 1000 3key-1~\n10 0 -1~5value\n"
+    assert [record.RecordReader(data).format(pieces, b"", *offsets) for offsets in ((10, 11), (9, 10))] == [None] * 2
+    assert record.RecordReader(build.build([Record(0, -1, None, None)])).format(pieces, b"", 0, 1) is None
+
+
+def test_a_reader_counts_what_it_has_read(loaded: Kernels) -> None:
+    def counts(*records: Record) -> list[int]:
+        reader = loaded.record.RecordReader(build.build(records)).check_all()
+        names = "key_count value_count data_size has_zero_key has_zero_value has_headers"
+        return kernel_cases.attributes_of(reader, names)
+
+    assert counts(Record(0, 0, b"\0k", None), Record(0, 0, b"", b"")) == [2, 1, 2, True, False, False]
+    assert counts(Record(0, 0, None, b"\0", (("h", b"\0"),))) == [0, 1, 1, False, True, True]
+
+
+def test_positions_select_the_records_that_contain_them(loaded: Kernels) -> None:
+    batches = [build.build([Record(0, 0, None, b"abc")] * 2, base_offset=offset) for offset in (0, 2)]
+    size = (len(batches[0]) - HEADER_SIZE) // 2
+
+    def offsets(*positions: int) -> list[int]:
+        return [record.offset for record in loaded.record.RecordReader(b"".join(batches)).records_at(positions)]
+
+    assert [offsets(position) for position in range(4 * size)] == [[at // size] for at in range(4 * size)]
+    assert offsets(0, 1, 3 * size, 9 * size) == [0, 3]
+
+
+@pytest.mark.parametrize(
+    ("records", "expected"),
+    [
+        ([raw_record(0, 0), raw_record(0, 1)], range(7, 9)),
+        ([raw_record(0, 0), raw_record(0, 1), raw_record(0, 3), raw_record(0, 4)], [7, 8, 10, 11]),
+        ([raw_record(0, 1), raw_record(0, 1)], None),
+        ([raw_record(1 << 62)], None),
+        ([raw_record(content=b"\3\1\0")], None),
+        ([raw_record(content=varint(-1, padding=1) + b"\1\0")], None),
+    ],
+    ids=["consecutive", "gap", "repeated", "huge timestamp", "another null", "padded length"],
+)
+def test_only_records_that_would_be_encoded_alike_are_regular(loaded: Kernels, records: list[bytes], expected) -> None:
+    """A resumed copy needs the same batches, whether it copies the bytes of records or encodes them again."""
+    assert loaded.record.RecordReader(batch_of(*records, base_offset=7)).regular_offsets() == expected
+
+
+def test_numbers_beyond_64_bits_do_not_wrap(loaded: Kernels) -> None:
+    data = batch_of(raw_record(time_delta=2, offset_delta=2), base_offset=(1 << 63) - 1, base_ms=(1 << 63) - 1)
+    (record,) = loaded.record.RecordReader(data)
+    assert (record.offset, record.timestamp) == ((1 << 63) + 1, (1 << 63) + 1)
+    assert loaded.record.scan_records(batch_of(raw_record(2), base_ms=(1 << 63) - 1), False, *ANY_TIME) is None
+    with pytest.raises(Rejected, match="a varint exceeds 64 bits"):
+        list(loaded.record.RecordReader(batch_of(raw_record(time_delta=1 << 63))))
+    with pytest.raises(OverflowError):
+        loaded.record.RecordWriter(0).add_content(b"", 1 << 63)
+
+
+def test_a_produced_batch_is_checked_against_the_limits_of_its_topic(loaded: Kernels) -> None:
+    def scan(*times: int, needs_keys: bool = False) -> int | None:
+        data = build.build([Record(0, time_ms, None, b"") for time_ms in times])
+        return loaded.record.scan_records(data, needs_keys, 10, 20)
+
+    assert [scan(15, 10, 20), scan(-1, 12), scan(12, -1), scan(-1)] == [20, 12, 12, -1]
+    assert [scan(15, 9), scan(15, 21), scan(-1, -2), scan(15, needs_keys=True)] == [None] * 4
+    assert loaded.record.scan_records(batch_of(raw_record(0, 1)), False, *ANY_TIME) is None
+
+
+def test_a_batch_is_filled_up_to_exactly_its_size(loaded: Kernels) -> None:
+    values = [bytes(size) for size in range(0, 300, 7)]
+    encoded = [body.record(index, 3, b"k", value, ()) for index, value in enumerate(values)]
+    for spare, count in ((0, 30), (-1, 29)):
+        writer = loaded.record.RecordWriter(5)
+        writer.max_size = HEADER_SIZE + sum(map(len, encoded[:30])) + spare
+        assert loaded.record.fill_batches([writer], [0] * 43, [b"k"] * 43, values, 0, 8, "mark") == count
+        assert (writer.records(), writer.max_ms) == (b"".join(encoded[:count]), 8)
+        assert writer.marks == [("mark", list(range(count)))]
+
+
+@pytest.mark.parametrize("separator", [b"|", b"::"])
+def test_lines_are_split_at_their_first_separator(loaded: Kernels, separator: bytes) -> None:
+    lines = [b"a" + separator + b"b" + separator, separator]
+    assert loaded.record.split_pairs(lines, separator) == ([b"a", b""], [b"b" + separator, b""])
+    assert loaded.record.split_pairs([*lines, b"a:"], separator) is None
+
+
+def test_none_is_an_error_and_no_crash(loaded: Kernels) -> None:
+    record = loaded.record
+    calls = [
+        lambda: record.record_bytes([None]),
+        lambda: list(record.RecordReader(None)),
+        lambda: record.RecordWriter(0).add_all(None, 1),
+        lambda: record.murmur2_partitions([None], 1),
+        lambda: record.split_pairs([None], b"|"),
+        lambda: record.put_record(None, 0, 0, 0, b""),
+        lambda: loaded.batch.skip_batches(None),
+        lambda: loaded.batch.with_bodies(bytes(HEADER_SIZE), [None]),
+    ]
+    for call in calls:
+        with pytest.raises((AttributeError, TypeError)):
+            call()
+
+
+@needs_compiler
+@pytest.mark.parametrize("name", ["record_kernel.py", "batch_kernel.pxd"])
+def test_an_edit_is_never_hidden_by_an_earlier_build(tmp_path: Path, name: str) -> None:
+    def imported_file() -> str:
+        code = "from kcli_protocol.records import record_kernel; print(record_kernel.__file__)"
+        return subprocess.check_output([sys.executable, "-S", "-c", code], cwd=tmp_path, text=True).strip()
+
+    sources = Path(kernels.SOURCES).parent
+    shutil.copytree(sources, tmp_path / sources.name, ignore=shutil.ignore_patterns("messages", "*.c", "__pycache__"))
+    assert "/compiled/" in imported_file()
+    with open(tmp_path / sources.name / "records" / name, "a") as source:
+        source.write("# an edit\n")
+    assert imported_file().endswith("record_kernel.py")
