@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from kcli.client.model import ConfigEntry
 from kcli.client.model.quotas import CLIENT, IP, USER, Entity, Scram
 from kcli.commands.configs.entities import ConfigDifference, ConfigEntities, ConfigsEdit
+from kcli.errors import few_of
 from kcli.text import java
 from kcli.text.quantities import config_with_unit
 from kcli.text.tables import is_on_terminal, table_text
@@ -61,6 +62,16 @@ def completed(entities: ConfigEntities) -> str:
     if not name:
         return f"Completed updating default config for {kind} in the cluster.\n"
     return f"Completed updating config for {kind[:-1]} {name}.\n"
+
+
+def owner_names(entities: ConfigEntities) -> str:
+    """Name the entities in kcli's own messages: "topic orders", or "user ann, clients by default"."""
+    types, names = entities
+    if types[:2] == ("topics", "topics"):
+        return f"topics {few_of(names)}"
+    return ", ".join(
+        f"{kind[:-1]} {name}" if name else f"{kind} by default" for kind, name in zip(types, names, strict=True)
+    )
 
 
 def quotas(entity: Entity, values: Mapping[str, float]) -> str:

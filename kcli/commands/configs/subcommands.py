@@ -57,7 +57,7 @@ def _line(change: ChangeEntry) -> str:
         values = few_of([render.history({key: value}, shown.new) for key, value in shown.former.items()])
     if names := unrecorded_configs(change):
         values = ", ".join(filter(None, (values, f"{few_of(names)} (cannot be undone)")))
-    return f"{change.id}  {change.what} {_entity_names(*entities_of(change))}: {values or SECRET}"
+    return f"{change.id}  {change.what} {render.owner_names(entities_of(change))}: {values or SECRET}"
 
 
 def _data(change: ChangeEntry) -> dict[str, object]:
@@ -84,7 +84,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
 
         return undo_refill_change(admin, change, dry_run=dry_run, yes=yes)
     if not JOURNAL.can_undo(change):
-        entity = _entity_names(*entities_of(change))
+        entity = render.owner_names(entities_of(change))
         message = f"The previous password of {entity} is unknown, because brokers do not report passwords"
         if names := unrecorded_configs(change):
             message = f"Cannot restore {few_of(names)} of {entity}: the previous value is secret or could not be read"
@@ -139,7 +139,7 @@ def diff(
             open_admin = options.admin_factory()
             other_admin = stack.enter_context(open_admin(target.connection(None, None, context=other_context)))
         differences = plan.differences(_configs(admin, *left), _configs(other_admin, *right))
-    labels = [_entity_names((kind,), (name,)) for kind, name in (left, right)]
+    labels = [render.owner_names(ConfigEntities((kind,), (name,))) for kind, name in (left, right)]
     if other_context is not None:
         labels[1] += f" ({other_context})"
     data = {"left": labels[0], "right": labels[1], "differences": [difference._asdict() for difference in differences]}
@@ -186,14 +186,6 @@ def _configs(admin: Admin, kind: str, name: str) -> tuple[ConfigEntry, ...]:
     if isinstance(configs, BrokerError):
         raise configs
     return configs
-
-
-def _entity_names(types: tuple[str, ...], names: tuple[str, ...]) -> str:
-    if types[:2] == ("topics", "topics"):
-        return f"topics {few_of(names)}"
-    return ", ".join(
-        f"{kind[:-1]} {name}" if name else f"{kind} by default" for kind, name in zip(types, names, strict=True)
-    )
 
 
 SUBCOMMANDS = {"diff": diff, "copy": copy, "history": history, "undo": undo}

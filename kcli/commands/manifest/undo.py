@@ -6,6 +6,7 @@ import click
 
 from kcli.changes import change_history
 from kcli.changes.journal import UNDO
+from kcli.changes.later_passwords import later_password
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.command_line import options
@@ -16,7 +17,7 @@ from kcli.manifests.applying import Job, Mode, Target
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.journal import DONE, JOURNAL, RUNNING, Run, Task
 from kcli.manifests.kinds.topics import moves_in_progress
-from kcli.manifests.model import REPLICAS, TOPICS, Plan, Resource
+from kcli.manifests.model import REPLICAS, TOPICS, USERS, Plan, Resource
 from kcli.manifests.plan.undo import moved_topics, plan_undo, without_losses
 from kcli.printing import print_message
 from kcli.reassignments.runs.apply_options import ApplyOptions
@@ -104,7 +105,13 @@ def _plan(target: Target, run: Run, mode: Mode) -> Plan:
         read_state(target.admin, run.record),
         lambda resource, field: field in run.record.get(resource, {}),
     )
-    plan = plan_undo(run.record, state)._replace(warnings=warnings)
+    replaced_passwords = {
+        (resource, mechanism)
+        for resource, fields in run.record.items()
+        for mechanism in fields
+        if resource.section == USERS and later_password(run.cluster_id, run.id, resource.name, mechanism)
+    }
+    plan = plan_undo(run.record, state, replaced_passwords)._replace(warnings=warnings)
     if moving := _still_moving(target.admin, run):
         plan = plan._replace(
             rejections=(f"The replicas of {few_of(moving)} are still being reassigned. Wait for that to finish.",)

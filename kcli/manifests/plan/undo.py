@@ -1,6 +1,6 @@
 """What a run has changed, and the plan that reverts it as far as that is possible."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 
 from kcli.client.connection.properties import HIDDEN
 from kcli.manifests import kinds
@@ -101,10 +101,12 @@ def unreported_values(record: Record, state: State) -> Edits:
     return unreported
 
 
-def plan_undo(record: Record, state: State) -> Plan:
+def plan_undo(record: Record, state: State, replaced_passwords: Collection[tuple[Resource, str]] = ()) -> Plan:
     """Plan the changes that restore the previous values.
 
     Values changed again since are skipped and listed in `notes`.
+
+    replaced_passwords  the users and mechanisms whose passwords have been set again, which `state` cannot show
     """
     edits = dict[Resource, Edit]()
     notes = list[str]()
@@ -117,7 +119,7 @@ def plan_undo(record: Record, state: State) -> Plan:
         elif resource.section == TOPICS and ID in fields and fields[ID][0] != current[ID]:
             reasons = ["it has since been recreated"]
         else:
-            edits[resource], reasons = _undo_fields(resource, fields, current)
+            edits[resource], reasons = _undo_fields(resource, fields, current, replaced_passwords)
         notes += [f"{NOT_RESTORED}{title(resource)}: {reason}." for reason in reasons]
     return Plan(state, ordered_changes(state, edits), notes=tuple(notes))
 
@@ -140,7 +142,9 @@ def _undo_existence(resource: Resource, fields: Fields, current: Values) -> tupl
     return original, ["its records and committed offsets are lost; it is recreated empty"]
 
 
-def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[Edit, list[str]]:
+def _undo_fields(
+    resource: Resource, fields: Fields, current: Values, replaced_passwords: Collection[tuple[Resource, str]]
+) -> tuple[Edit, list[str]]:
     edit = dict[str, str | None]()
     reasons = list[str]()
     for field, (old, new) in fields.items():
@@ -150,6 +154,8 @@ def _undo_fields(resource: Resource, fields: Fields, current: Values) -> tuple[E
                 reasons.append(f"its previous {field} password, which brokers do not report")
         elif now == old:
             continue
+        elif (resource, field) in replaced_passwords:
+            reasons.append(f"its {field} password has since been changed again and remains")
         elif now != new and not (field == REPLICAS and RANGE in (now or "")):
             reasons.append(f"{field} has since been changed again and remains {shown(resource, field, now)}")
         elif reason := KINDS[resource.section].why_permanent(field, old):
