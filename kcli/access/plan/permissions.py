@@ -8,6 +8,7 @@ Source: KIP-11, KIP-801; StandardAuthorizer of Apache Kafka.
 
 from collections.abc import Collection, Iterable, Mapping
 
+from kcli.access.plan.principals import matches_no_client
 from kcli.client.model.acls import (
     ALLOW_IF_NO_ACL,
     AUTHORIZER,
@@ -63,7 +64,7 @@ def check_access(
     """
     if config.super_users and question.principal in config.super_users:
         return AccessVerdict(True, None, "a super user may do everything")
-    effective_acls = [acl for acl in acls if acl.entry.host not in ignored_hosts]
+    effective_acls = [acl for acl in acls if not (acl.entry.host in ignored_hosts or matches_no_client(acl.entry.host))]
     verdict = check_acls(effective_acls, question)
     hosts = _hosts_with_other_verdict(effective_acls, question) if question.host == EVERY else {}
     unknown = [HOST] if hosts else []

@@ -1,6 +1,8 @@
 """Principals and hosts that users type for ACLs, such as User:ann and 10.0.0.7."""
 
+from kcli.client.model.acls import EVERY
 from kcli.errors import Failure
+from kcli_protocol.address_ranges import is_range
 
 
 def parse_principal(text: str) -> str:
@@ -23,3 +25,8 @@ def address(host: str) -> str | None:
     if parsed.version == 4:
         return host.strip()
     return ":".join(f"{int(part, 16):x}" for part in parsed.exploded.split(":"))
+
+
+def matches_no_client(host: str) -> bool:
+    """Return whether an ACL's host is neither a wildcard, a range, nor an address as brokers write it."""
+    return host != EVERY and not is_range(host) and address(host) != host

@@ -6,7 +6,7 @@ Source: AclCommand of Apache Kafka.
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kcli.access.plan.principals import address, parse_principal
+from kcli.access.plan.principals import address, matches_no_client, parse_principal
 from kcli.client.model.acls import (
     CLUSTER,
     CONSUMER_OPERATIONS,
@@ -19,7 +19,6 @@ from kcli.client.model.acls import (
     ResourcePattern,
 )
 from kcli.errors import Failure, UsageError
-from kcli_protocol.address_ranges import is_range
 
 NO_RESOURCE = (
     "You must provide at least one resource: --topic <topic> or --cluster or --group <group> or --delegation-token "
@@ -169,8 +168,7 @@ def unmatched_hosts(acls: Iterable[Acl]) -> dict[str, str | None]:
 
     The spelling is None if the host is not an address.
     """
-    hosts = dict.fromkeys(acl.entry.host for acl in acls if acl.entry.host != EVERY and not is_range(acl.entry.host))
-    return {host: normalized for host in hosts if (normalized := address(host)) != host}
+    return {acl.entry.host: address(acl.entry.host) for acl in acls if matches_no_client(acl.entry.host)}
 
 
 def literal_stars(acls: Iterable[Acl]) -> list[ResourcePattern]:

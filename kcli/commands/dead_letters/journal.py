@@ -48,6 +48,11 @@ class ReplayJournal:
         ]
         self.file.save({"replayed": replayed, "pending": pending})
 
+    @property
+    def replayed_bounds(self) -> Mapping[int, Sequence[int]]:
+        """A copy of what has been replayed, by partition."""
+        return {partition: [*offsets.bounds] for partition, offsets in self._replayed.items() if offsets.bounds}
+
     def is_replayed(self, partition: int, offset: int) -> bool:
         return offset in self._replayed[partition]
 
