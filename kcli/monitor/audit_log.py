@@ -25,6 +25,7 @@ class AuditedCommand(NamedTuple):
     address: str
     cluster: str
     command: str
+    target: str = ""  # earlier releases wrote none
 
 
 class AuditLog:
@@ -72,4 +73,5 @@ def _parse(line: bytes) -> Row | None:
         entry = orjson.loads(line)
     except orjson.JSONDecodeError:
         return None
-    return entry if isinstance(entry, dict) and entry.keys() >= {"time", "event", *AuditedCommand._fields} else None
+    entry = AuditedCommand._field_defaults | entry if isinstance(entry, dict) else {}
+    return entry if entry.keys() >= {"time", "event", *AuditedCommand._fields} else None

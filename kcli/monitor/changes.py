@@ -50,7 +50,11 @@ def _brokers(before: Poll, after: Poll) -> Changes:
     changes += [(GOOD, f"Broker {broker} is up") for broker in sorted(later - earlier)]
     old = before.quorum
     new = after.quorum
-    if old and new and old.leader != new.leader:
+    if after.has_no_controller and not before.has_no_controller:
+        changes.append((BAD, "The quorum is lost: no active controller responds"))
+    elif before.has_no_controller and not after.has_no_controller:
+        changes.append((GOOD, "The quorum has an active controller again"))
+    elif old and new and old.leader != new.leader:
         changes.append((NEUTRAL, f"The active controller is {new.leader}, before it was {old.leader}"))
     return [ClusterChange(0, tone, text) for tone, text in changes]
 

@@ -18,7 +18,7 @@ import termios
 import threading
 import time
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from typing import IO
 
 from kcli.changes.journal import RECEIPTS
@@ -137,6 +137,11 @@ class CommandProcess:
     def interrupt(self) -> None:
         """Send SIGINT to the command, as Ctrl-C does."""
         self._process.send_signal(signal.SIGINT)
+
+    def kill(self) -> None:
+        """End the command and its child processes at once."""
+        with suppress(ProcessLookupError):  # it has just ended
+            os.killpg(self._process.pid, signal.SIGKILL)
 
     def wait(self, question_timeout_s: float) -> int:
         """Wait for the command to exit, and return its exit code.

@@ -13,7 +13,8 @@ from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.balance_rows import balance_rows
 from kcli.monitor.cluster_queries import ClusterQueries, NotFound
 from kcli.monitor.command_requests import CommandRequests
-from kcli.monitor.forms.command import Fields
+from kcli.monitor.forms.command import Fields, text
+from kcli.monitor.forms.times import read_time
 from kcli.monitor.history import HOUR, MINUTE
 from kcli.monitor.json_output import Row, failure_row
 from kcli.monitor.monitored_cluster import MonitoredCluster
@@ -57,11 +58,12 @@ class Endpoints:
         history = self.poll_loop.history
         alerting = self.poll_loop.alerting
         doctor_result = self.poll_loop.doctor_loop.result
-        lagging = [group for group in state.groups if group.lag or not group.is_complete][: json_output.OVERVIEW_GROUPS]
+        lagging = [group for group in state.groups if group.lag or not group.is_complete]
+        lagging.sort(key=lambda group: (group.lag is not None, -(group.lag or 0)))
         return {
             **json_output.overview(state, doctor_result, self._cluster.cluster_options),
             "brokers": json_output.brokers(state),
-            "worst": self._group_rows(lagging, state),
+            "worst": self._group_rows(lagging[: json_output.OVERVIEW_GROUPS], state),
             "changes": json_output.changes(history.changes(state.poll.at_ms - HOUR) if history else ()),
             **self.findings(query),
             "outage": health_summary.outage(state),
@@ -131,6 +133,7 @@ class Endpoints:
         group = state.group(name)
         if group is None:
             raise NotFound(f"There is no group {name}", did_you_mean(name, state.poll.groups))
+        group = self.queries.measured_lag(group, state.poll)
         cluster_options = self._cluster.cluster_options
         stuck = json_output.stuck_by_group(self.poll_loop.doctor_loop.snapshot)
         return {
@@ -153,6 +156,11 @@ class Endpoints:
         times, values = history.values(series, now_ms - span_ms, now_ms) if history else ([], [[]] * len(series))
         return {"times": times, "series": values, "from": now_ms - span_ms, "to": now_ms}
 
+    def time(self, query: Fields) -> Row:
+        """Return how a time field is read. `start` is the field before it, if it is the end of a range."""
+        time = read_time(text(query, "value"), wall_clock_ms(), text(query, "start"))
+        return {"time": time and time.ms, "isMoved": bool(time and time.is_moved)}
+
     def alerts(self, query: QueryParams) -> Row:
         alerting = self.poll_loop.alerting
         if alerting is None:
@@ -174,9 +182,9 @@ class Endpoints:
     def _earlier_sample(self, state: ClusterState) -> Sample:
         """Return the metrics sample from TREND_MS ago, as the baseline for trends.
 
-        The lag of groups whose offsets have been reset since then is omitted.
+        The lag of groups whose offsets have been reset since then is omitted. An old state has no trends.
         """
-        history = self.poll_loop.history
+        history = None if state.poll.is_old else self.poll_loop.history
         sample = history.sample_before(state.poll.at_ms - TREND_MS) if history else {}
         reset_groups = self.poll_loop.resets.since(state.poll.clock_ms - TREND_MS - MINUTE)
         outdated = {Series(GROUP, group, LAG) for group in reset_groups}

@@ -8,7 +8,7 @@ import ipaddress
 from collections.abc import Collection, Mapping
 
 from starlette.datastructures import Headers, MutableHeaders
-from starlette.responses import PlainTextResponse, Response
+from starlette.responses import HTMLResponse, PlainTextResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from kcli.monitor.passwords import Passwords, TooManyPasswordChecks
@@ -85,7 +85,15 @@ class Guard:
         return None if scope["user"] else password_request()
 
 
-def password_request() -> Response:
-    """Return the 401 response that makes a browser prompt for a user name and password."""
+def password_request(link: str | None = None) -> Response:
+    """Return the 401 response that makes a browser prompt for a user name and password.
+
+    link  HTML for a user who cancels the prompt
+    """
     challenge = {"www-authenticate": 'Basic realm="kcli monitor", charset="UTF-8"'}
-    return PlainTextResponse("Your name and a password are required.\n", 401, challenge)
+    message = "Your name and a password are required."
+    if link is None:
+        return PlainTextResponse(f"{message}\n", 401, challenge)
+    return HTMLResponse(
+        f'<!doctype html><html lang="en"><title>kcli monitor</title><p>{message} {link}</p>\n', 401, challenge
+    )

@@ -10,6 +10,7 @@ from kcli.monitor.state import ClusterState
 from kcli.report import printable
 from kcli.text.units import count_of
 
+NO_ANSWER = "The cluster does not answer, so its state is unknown."
 NO_CONTROLLER = "No active controller responds, so the state of the partitions is unknown."
 
 
@@ -46,6 +47,8 @@ def summary(state: ClusterState, findings: Sequence[Finding] | None) -> str:
 def outage(state: ClusterState) -> str | None:
     """Describe the brokers and controllers that are down, and the effect on partitions; None if all are up."""
     poll = state.poll
+    if poll.is_old:
+        return NO_ANSWER
     down = sorted(poll.broker_ids.difference(poll.alive))
     if not down:
         return NO_CONTROLLER if poll.has_no_controller else None

@@ -15,7 +15,7 @@ HANG_MS = 120_000
 def with_new_replicas(previous: Poll | None, poll: Poll) -> Poll:
     """Complete a poll with what only the previous one can tell about its new replicas."""
     if previous is None:
-        return poll
+        return poll._replace(new_replicas=_abandoned_replicas(poll))
     progress = _progress(previous, poll)
     hanging = frozenset(
         replica
@@ -24,6 +24,22 @@ def with_new_replicas(previous: Poll | None, poll: Poll) -> Poll:
         if poll.clock_ms - copies.since_ms >= HANG_MS and (broker in poll.disks or replica in previous.hanging_replicas)
     )
     return poll._replace(new_replicas=_new_replicas(previous, poll), hanging_replicas=hanging, progress=progress)
+
+
+def _abandoned_replicas(poll: Poll) -> frozenset[Replica]:
+    """Return the replicas that were being added before their moves got other targets, as far as one poll can tell.
+
+    Such a replica is being removed and is not in sync, although the others that the move started from are as many as
+    its target has.
+    """
+    partitions = poll.incomplete_partitions() if poll.moves else {}
+    return frozenset(
+        (move.topic_partition, broker)
+        for move in poll.moves or ()
+        if (partition := partitions.get(move.topic_partition))
+        and len({*partition.isr} - {*move.adding}) >= len(move.replicas) - len(move.removing)
+        for broker in {*move.removing} - {*partition.isr}
+    )
 
 
 def _new_replicas(previous: Poll, poll: Poll) -> frozenset[Replica]:

@@ -5,6 +5,7 @@ A sentence is a list of strings in which every second string is a name, which th
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.access.plan.principals import matches_no_client
 from kcli.client.model.acls import (
     ALLOW_IF_NO_ACL,
     AUTHORIZER,
@@ -49,9 +50,14 @@ CAVEATS = {
 
 
 def users(credentials: Mapping[str, Sequence[Scram] | BrokerError]) -> list[Row]:
-    """Return a row for each SCRAM credential."""
+    """Return a row for each SCRAM credential. `mechanisms` has all those of its user."""
     return [
-        {"user": user, "mechanism": scram.mechanism, "iterations": scram.iterations}
+        {
+            "user": user,
+            "mechanism": scram.mechanism,
+            "iterations": scram.iterations,
+            "mechanisms": ",".join(sorted(other.mechanism for other in scrams)),
+        }
         for user, scrams in sorted(credentials.items())
         if not isinstance(scrams, BrokerError)
         for scram in scrams
@@ -73,9 +79,17 @@ def acls(all_acls: Iterable[Acl]) -> list[Row]:
             "name": acl.pattern.name,
             "prefixed": acl.pattern.match == "PREFIXED",
             "host": acl.entry.host,
+            "matchesNothing": _matches_nothing(acl),
         }
         for acl, names in operations.items()
     ]
+
+
+def _matches_nothing(acl: Acl) -> bool:
+    """A * is a wildcard only as a whole literal name, and no topic has one in its name."""
+    kind, name, match = acl.pattern
+    is_impossible_topic = kind == "TOPIC" and EVERY in name and (name, match) != (EVERY, "LITERAL")
+    return is_impossible_topic or matches_no_client(acl.entry.host)
 
 
 def verdict(question: AccessQuestion, result: AccessVerdict) -> Row:

@@ -30,6 +30,7 @@ PYTHON_VARIABLES = re.compile(r"PYTHON(PATH|HOME)|(DY)?LD_LIBRARY_PATH")
 CREDENTIAL_VARIABLES = re.compile(r"HOME|PATH|KAFKA_OPTS|AWS_\w+|KRB5\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|no)_proxy)")
 # Libraries would otherwise reserve memory in advance, some of it per CPU.
 SMALL_LIBRARIES = {"ARROW_DEFAULT_MEMORY_POOL": "system", "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "2"}
+ZONE_NAME = re.compile(r"[\w/+:-]+", re.ASCII)
 NARROW_IT = "Narrow it by timestamp, partition or offset, or run it in a terminal."
 
 
@@ -41,10 +42,14 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, No
     Raises Failure.
     """
     query = text(fields, "query", "Enter a query")
-    yield {"line": shell_commands.line(("sql", *cluster.cluster_options, "--", query))}
+    zone = text(fields, "timeZone") or "UTC"
+    if not ZONE_NAME.fullmatch(zone):
+        raise UsageError(f"'{zone}' is not the name of a time zone")
+    statements = query if zone == "UTC" else f"SET TimeZone = '{zone}'; {query}"
+    yield {"line": shell_commands.line(("sql", *cluster.cluster_options, "--", statements))}
     with ExitStack() as resources:
         messages = resources.enter_context(unnamed_file(""))
-        process = _start(cluster, query, messages, resources)
+        process = _start(cluster, query, zone, messages, resources)
         assert process.stdout
         count = 0
         for statement, lines in _by_statement(_lines(process.stdout)):
@@ -65,9 +70,11 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, No
         yield {"notices": message.splitlines()}
 
 
-def _start(cluster: MonitoredCluster, query: str, messages: IO[bytes], resources: ExitStack) -> subprocess.Popen[bytes]:
+def _start(
+    cluster: MonitoredCluster, query: str, zone: str, messages: IO[bytes], resources: ExitStack
+) -> subprocess.Popen[bytes]:
     arguments, configs = kcli_arguments(
-        ("sql", "--for-monitor", *LIMITS, "--output", "json", "-"), cluster.connection, resources
+        ("sql", "--for-monitor", *LIMITS, f"--time-zone={zone}", "--output", "json", "-"), cluster.connection, resources
     )
     try:
         stdin = resources.enter_context(unnamed_file(query))

@@ -12,6 +12,7 @@ from kcli.records.serialization.framing import prefix
 from tests.support.running.browser import open_tab
 from tests.support.running.monitor_page import SHOWN, TRAP, MonitorPage, running_monitor
 from tests.support.servers.broker import kcli
+from tests.support.waiting import until
 from tests.support.workloads.clients import create_topic, produce
 
 NOON_UTC_MS = 1_769_860_800_000  # 2026-01-31T12:00Z
@@ -65,6 +66,36 @@ def test_live_records_arrive_until_they_are_stopped(editor, cluster, topic: str)
     produce(cluster.bootstrap, topic, [b"during the pause"])
     editor.press("Follow again")
     editor.shows("live 2 new records.", "during the pause")
+
+
+def test_follow_again_shows_all_records_of_a_recreated_topic(editor, cluster, admin, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"old"] * 20)
+    editor.search(topic, {"Show": "live"})
+    editor.shows("0 new records")
+    editor.press("Stop")
+    admin.delete_topics([topic])
+    until(lambda: not admin.describe_topics([topic]), 60, "the deletion")
+    create_topic(cluster.bootstrap, topic, 2)
+    produce(cluster.bootstrap, topic, [b"new"] * 30)
+    editor.press("Follow again")
+    expect(values(editor)).to_have_text(["new"] * 30)
+
+
+def test_an_opened_record_stays_in_sight_while_live_records_arrive(editor, cluster, topic: str) -> None:
+    editor.search(topic, {"Show": "live"})
+    editor.shows("0 new records")
+    produce(cluster.bootstrap, topic, [b"opened"])
+    editor.main.locator(".records summary").click()
+    produce(cluster.bootstrap, topic, [b"later"] * 60)
+    expect(values(editor)).to_have_count(61)
+    expect(editor.main.locator(".record")).to_be_in_viewport()
+
+
+def test_a_double_click_opens_one_dialog(editor, topic: str) -> None:
+    editor.go("records", name=topic)
+    editor.main.get_by_role("button", name="Produce record").dblclick()
+    editor.fill({"Value": "once"})
+    editor.change("Preview")
 
 
 def test_live_mode_shows_a_burst_in_a_new_partition(editor, cluster, topic: str) -> None:

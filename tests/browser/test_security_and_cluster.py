@@ -207,6 +207,9 @@ def test_viewer_cannot_make_changes_and_editor_changes_are_audited(browser, clus
             MonitorPage(page).press("Create topic")
             expect(page.get_by_role("dialog")).to_contain_text("The viewer role cannot make changes.")
             assert page.request.post(f"{url}api/run", data={"form": "create-topic", "topic": "bobs"}).status == 403
+            assert '<a href="/?cluster=x">' in page.request.get(f"{url}sign-in?cluster=x").text()
+            page.route("**/api/session*", lambda route: route.fulfill(status=401, body="A password is required."))
+            expect(page.get_by_role("button", name="Reload")).to_be_attached()
         with open_tab(browser, f"{url}#/topics", http_credentials={"username": "ann", "password": "touch"}) as page:
             expect(page.get_by_role("banner")).to_contain_text("ann")
             MonitorPage(page).change("Create topic", {"Name": "anns"})

@@ -152,10 +152,10 @@ def test_the_successor_of_a_token_is_not_changed(editor, token_owner, button, va
     assert token_owner.describe_delegation_tokens() == (successor,)
 
 
-def test_no_undo_is_offered_for_a_feature_that_somebody_else_has_turned_off(editor, cluster):
+def test_a_feature_that_was_changed_after_the_preview_stays(editor, cluster):
     editor.go("cluster")
     editor.preview("Change streams.version", {"Level": "0"})
     run(cluster, "features", "downgrade", "--feature", "streams.version=0")
-    editor.confirm(close=False)
+    editor.confirm_in_vain("Somebody else has changed streams.version after the preview")
     run(cluster, "features", "upgrade", "--feature", "streams.version=1")
     expect(editor.dialog.get_by_role("button", name="Undo")).to_have_count(0)

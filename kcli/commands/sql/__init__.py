@@ -56,6 +56,7 @@ EXAMPLES = """
 @click.option("--read-only", is_flag=True, help="Allow only queries, and no access to files.")
 # The monitor shows standard error to its user, and learns of a lack of memory from the exit code.
 @click.option("--for-monitor", is_flag=True, hidden=True)
+@click.option("--time-zone", default="UTC", hidden=True)  # the browser's; --read-only allows no SET TimeZone
 @options.yes
 @options.connection(opened=False)
 @options.gathered(request=SqlRequest)

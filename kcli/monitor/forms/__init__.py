@@ -3,14 +3,11 @@
 No I/O.
 """
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 
-from kcli.doctor.model import Finding
 from kcli.errors import UsageError
 from kcli.monitor.forms import cluster, configs, dead_letters, groups, security, topics
-from kcli.monitor.forms.command import Fields, FormCommand, text
-from kcli.text import shell_commands
-from kcli.topics.plan.selection import LEGAL
+from kcli.monitor.forms.command import Fields, FormCommand
 
 FORMS: Mapping[str, Callable[[Fields], FormCommand]] = {
     **topics.FORMS,
@@ -20,6 +17,8 @@ FORMS: Mapping[str, Callable[[Fields], FormCommand]] = {
     **cluster.FORMS,
     **dead_letters.FORMS,
 }
+FIX = "fix"  # the form of `fixes`, whose command comes from a finding
+FORM_NAMES = (*FORMS, FIX)
 
 
 def form_command(fields: Fields) -> FormCommand:
@@ -33,17 +32,4 @@ def form_command(fields: Fields) -> FormCommand:
     command = build_command(fields)
     if any("\0" in word for word in command.words):
         raise UsageError("A command line cannot contain the character U+0000")
-    topics = (text(fields, "topic"), text(fields, "origin"), *command.topics)
-    return command._replace(topics=tuple(filter(LEGAL.fullmatch, topics)))
-
-
-def fix_command(findings: Iterable[Finding], line: str, cluster_options: Sequence[str]) -> FormCommand:
-    """Return the command of the fixable finding that the page displayed as `line`.
-
-    Raises UsageError: the finding no longer exists.
-    """
-    for finding in findings:
-        for words in finding.commands if finding.fixable else ():
-            if shell_commands.line(words, cluster_options) == line:
-                return FormCommand(words, question="Run this command?")
-    raise UsageError("This problem no longer exists", "See the overview for the current findings.")
+    return command

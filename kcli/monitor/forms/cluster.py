@@ -2,7 +2,7 @@
 
 import re
 
-from kcli.errors import UsageError
+from kcli.errors import UsageError, few_of
 from kcli.monitor.forms.command import (
     Fields,
     FormCommand,
@@ -17,6 +17,7 @@ from kcli.monitor.forms.command import (
     topic_name,
     without_per_second,
 )
+from kcli.monitor.forms.targets import Target, topic_target
 
 ENTRY = re.compile(r"[0-9][0-9-]*")
 # The undo command for each journal directory.
@@ -25,6 +26,10 @@ UNDO_COMMANDS = {
     "reassign-partitions": ("reassign", "rollback", "--watch"),
 }
 
+MOVES_REMAIN = (
+    "The reassignments that were not cancelled continue, and their throttles remain. "
+    "When the cluster answers, use Stop reassignments in the view Cluster."
+)
 THROTTLE_WORDS = {
     "auto": "The throttle adapts to the cluster's traffic.",
     **dict.fromkeys(("none", "-1"), "Replication is not throttled."),
@@ -35,24 +40,26 @@ def _drain(fields: Fields) -> FormCommand:
     brokers = re.split(r"[\s,]+", text(fields, "brokers"))
     if not all(map(str.isdecimal, brokers)):
         raise UsageError("Enter the ids of the brokers: 3, or 3 4")
-    return _reassignment(("drain", *brokers), fields)
+    noun = "brokers" if brokers[1:] else "broker"
+    return _reassignment(("drain", *brokers), Target(f"the replicas on {noun} {few_of(brokers)}"), fields)
 
 
 def _balance(fields: Fields) -> FormCommand:
     leaders_only = ("--leaders-only",) if fields.get("leaders") else ()
-    return _reassignment(("balance", *leaders_only), fields)
+    return _reassignment(("balance", *leaders_only), Target("the replicas of all topics"), fields)
 
 
 def _set_replicas(fields: Fields) -> FormCommand:
     replicas = text(fields, "replicas")
     if not replicas.isdecimal():
         raise UsageError("Enter the new replication factor")
-    topic = option("--topic", topic_name(fields).replace(".", r"\."))
-    return _reassignment(("set-rf", replicas, *topic), fields)
+    topic = topic_name(fields)
+    words = ("set-rf", replicas, *option("--topic", topic.replace(".", r"\.")))
+    return _reassignment(words, topic_target(topic), fields)
 
 
-def _reassignment(words: Words, fields: Fields) -> FormCommand:
-    return _throttled(FormCommand(("reassign", *words, "--execute", "--watch")), fields)
+def _reassignment(words: Words, target: Target, fields: Fields) -> FormCommand:
+    return _throttled(FormCommand(("reassign", *words, "--execute", "--watch"), target), fields)
 
 
 def _throttled(command: FormCommand, fields: Fields) -> FormCommand:
@@ -68,23 +75,38 @@ def _throttled(command: FormCommand, fields: Fields) -> FormCommand:
 
 def _stop_moves(fields: Fields) -> FormCommand:
     # Running reassign commands would otherwise start their next batches.
-    return FormCommand(("reassign", "stop"), stops="reassign")
+    return FormCommand(
+        ("reassign", "stop"),
+        Target("all reassignments in progress"),
+        stops="reassign",
+        no_effect=r"\ANo partition is moving\.\n\Z",
+        if_failed=MOVES_REMAIN,
+    )
 
 
 def _feature(fields: Fields) -> FormCommand:
     name = text(fields, "feature", "Choose a feature")
     level = number(fields, "level", "Choose a level")
-    action = "downgrade" if int(level) < int(number(fields, "current") or 0) else "upgrade"
-    return previewed(("features", action, *option("--feature", f"{name}={level}")), f"Change the level of {name}?")
+    current_level = number(fields, "current")
+    if level == current_level:
+        raise UsageError(f"Nothing to change: {name} already has this level")
+    action = "downgrade" if int(level) < int(current_level or 0) else "upgrade"
+    words = ("features", action, *option("--feature", f"{name}={level}"))
+    return previewed(words, Target(f"the feature {name}", feature=name), f"Change the level of {name}?")
 
 
 def _undo(fields: Fields) -> FormCommand:
-    """Return the command that undoes the form's journal entry, or the last change if no entry is specified."""
+    """Return the command that undoes the form's journal entry, or the last change if no entry is specified.
+
+    The caller, which can read the journal, adds to the target what that entry has changed.
+    """
     words = choice(fields, "journal", UNDO_COMMANDS, "Choose the kind of change")
     entry = text(fields, "entry")
     if entry and not ENTRY.fullmatch(entry):
         raise UsageError(f"'{entry}' is not an entry of the journal")
-    return FormCommand((*words, entry) if entry else words)
+    return FormCommand(
+        (*words, entry) if entry else words, Target(f"the change {entry}" if entry else "the last change")
+    )
 
 
 FORMS = {

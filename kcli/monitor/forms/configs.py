@@ -11,7 +11,6 @@ from kcli.monitor.forms.command import (
     SECRET_FILE,
     Fields,
     FormCommand,
-    ShownConfigs,
     Words,
     byte_count,
     choice,
@@ -24,17 +23,22 @@ from kcli.monitor.forms.command import (
     text,
     topic_name,
 )
+from kcli.monitor.forms.targets import ShownConfigs, Target, config_target
 from kcli.text.units import format_size
 
 NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.$-]*")
 RETENTION_MS = ("retention.ms", "log.retention.ms")
 NO_LIMIT = (1 << 63) - 1
+# How the preview of one config shows that its value stays.
+UNCHANGED = r"^  \S+: (.+) -> \1$"
 
 
 def config_value(name: str, value: str) -> str:
     """Convert an entered config value to the broker's format: durations and sizes with units become plain numbers."""
     if name.endswith(".ms"):
         return str(milliseconds(value, MIN_BARE_NUMBER))
+    if name == "request_percentage":
+        return value.removesuffix("%").rstrip()
     return str(byte_count(value)) if name.endswith((".bytes", "_byte_rate")) else value
 
 
@@ -60,22 +64,26 @@ def config_name(fields: Fields) -> str:
 def alter_config(owner: ConfigResource | Entity, owner_options: Words, fields: Fields) -> FormCommand:
     """The command that sets the field `config` to `value`, or deletes it if `reset` is set."""
     name = config_name(fields)
-    command = _config_command(("configs", "--alter", *owner_options), name, fields)
-    return command._replace(configs=(ShownConfigs(owner, (name,)),))
+    command = _config_command(("configs", "--alter", *owner_options), config_target(owner, name), name, fields)
+    if owner == ConfigResource("broker", ""):
+        command = command._replace(meaning=tuple(f"By default: {sentence}" for sentence in command.meaning))
+    # All secrets look alike.
+    return command if is_password(name) else command._replace(no_effect=UNCHANGED)
 
 
-def _config_command(words: Words, name: str, fields: Fields) -> FormCommand:
+def _config_command(words: Words, target: Target, name: str, fields: Fields) -> FormCommand:
     if fields.get("reset"):
-        return previewed((*words, "--delete-config", name), f"Reset {name}?", confirmed=("--yes",))
+        return previewed((*words, "--delete-config", name), target, f"Reset {target.name}?", confirmed=("--yes",))
+    question = f"Change {target.name}?"
     if is_password(name):  # a typed @FILE would make kcli read a file of the monitor's machine
-        command = previewed((*words, "--add-config", f"{name}={SECRET_FILE}"), f"Change {name}?", can_undo=False)
+        command = previewed((*words, "--add-config", f"{name}={SECRET_FILE}"), target, question, can_undo=False)
         return command._replace(secret=fields.get("value", ""))
     value = config_value(name, text(fields, "value", "Enter a value"))
     if "[" in value or "]" in value:
         raise UsageError("Enter the value without brackets; separate the items of a list by commas")
     assignment = f"{name}=[{value}]" if "," in value or "=" in value else f"{name}={value}"
     meaning = config_meaning(name, value)
-    return previewed((*words, "--add-config", assignment), f"Change {name}?", confirmed=("--yes",), meaning=meaning)
+    return previewed((*words, "--add-config", assignment), target, question, confirmed=("--yes",), meaning=meaning)
 
 
 def _topic_config(fields: Fields) -> FormCommand:
@@ -102,9 +110,12 @@ def _copy_configs(fields: Fields) -> FormCommand:
     topics = topic_name(fields), topic_name(fields, "to")
     if any(topic.startswith("-") for topic in topics):
         raise UsageError("Configs cannot be copied from or to a topic whose name begins with '-'")
-    command = previewed(("configs", "copy", *topics), f"Change the configs of {topics[1]}?", confirmed=("--yes",))
     configs = tuple(ShownConfigs(ConfigResource("topic", topic)) for topic in topics)
-    return command._replace(topics=topics[1:], configs=configs)
+    target = Target(f"the configs of topic {topics[1]}", topics, configs)
+    command = previewed(
+        ("configs", "copy", *topics), target, f"Change the configs of {topics[1]}?", confirmed=("--yes",)
+    )
+    return command._replace(no_effect="^The topics have the same settings")
 
 
 FORMS = {

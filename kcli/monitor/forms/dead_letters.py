@@ -1,7 +1,10 @@
 """The form that replays dead-letter records to the topics that they came from."""
 
 from kcli.errors import UsageError
-from kcli.monitor.forms.command import Fields, FormCommand, Words, number, option, point_in_time, text, topic_name
+from kcli.monitor.forms.command import Fields, FormCommand, Words, number, option, text, topic_name
+from kcli.monitor.forms.targets import Target
+from kcli.monitor.forms.times import point_in_time
+from kcli.topics.plan.selection import LEGAL
 
 
 def dead_letter_options(fields: Fields) -> Words:
@@ -31,7 +34,11 @@ def _replay(fields: Fields) -> FormCommand:
         *option("--max", number(fields, "max", unlimited="all")),
         *flags,
     )
-    return FormCommand(words, can_undo=False)
+    topic = topic_name(fields)
+    origin = text(fields, "origin")
+    topics = (topic, origin) if LEGAL.fullmatch(origin) else (topic,)
+    target = Target(f"topic {origin}" if origin else f"the original topics of the records in {topic}", topics)
+    return FormCommand(words, target, can_undo=False)
 
 
 FORMS = {"replay": _replay}

@@ -10,19 +10,25 @@ from kcli.monitor.forms.command import (
     exact_name,
     number,
     option,
-    point_in_time,
     text,
     topic_name,
 )
+from kcli.monitor.forms.targets import Target
+from kcli.monitor.forms.times import point_in_time
 from kcli.text.parse_timestamps import parse_timestamp
 
 
 def _reset(fields: Fields) -> FormCommand:
+    group = _group_name(fields)
+    topics = (topic_name(fields),) if text(fields, "topic") else ()
+    target = Target(f"the offsets of group {group}", topics)
     if fields.get("to") == "time" and not _is_kafka_time(time := point_in_time(fields, "time", "Enter a time")):
-        topic = _scope(fields) if text(fields, "topic") else ()
-        return FormCommand(("groups", "reset", *_group(fields), *topic, *option("--to", time)), resets=fields["group"])
-    words = ("consumer-groups", "--reset-offsets", *_group(fields), *_scope(fields), *_target(fields), "--execute")
-    return FormCommand(words, resets=fields["group"])
+        scope = _scope(fields) if topics else ()
+        words = ("groups", "reset", *option("--group", group), *scope, *option("--to", time))
+    else:
+        selection = (*option("--group", group), *_scope(fields))
+        words = ("consumer-groups", "--reset-offsets", *selection, *_position(fields), "--execute")
+    return FormCommand(words, target, resets=group)
 
 
 def _is_kafka_time(time: str) -> bool:
@@ -31,7 +37,7 @@ def _is_kafka_time(time: str) -> bool:
     return timestamp is not None and not timestamp.is_informal
 
 
-def _target(fields: Fields) -> Words:
+def _position(fields: Fields) -> Words:
     match fields.get("to"):
         case "beginning":
             return ("--to-earliest",)
@@ -56,11 +62,13 @@ def _scope(fields: Fields) -> Words:
 
 
 def _delete(fields: Fields) -> FormCommand:
-    return FormCommand(("consumer-groups", "--delete", *_group(fields)), "Delete this group with its offsets?")
+    group = _group_name(fields)
+    words = ("consumer-groups", "--delete", *option("--group", group))
+    return FormCommand(words, Target(f"group {group}", group=group), f"Delete {group} with its offsets?")
 
 
-def _group(fields: Fields) -> Words:
-    return option("--group", exact_name(fields, "group", "Choose a group"))
+def _group_name(fields: Fields) -> str:
+    return exact_name(fields, "group", "Choose a group")
 
 
 FORMS = {"reset": _reset, "delete-group": _delete}

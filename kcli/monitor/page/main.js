@@ -3,6 +3,7 @@ import { addressOf, currentView, parameter } from "./shared/address.js";
 import { CHANGED } from "./shared/change.js";
 import { el, show, visibleText } from "./shared/dom.js";
 import { formatTimeOfDay } from "./shared/format.js";
+import { markFreshness } from "./shared/freshness.js";
 import { RequestError, SESSION_CHANGED, failureText, getJson, pinCluster, refreshSession, session, shownCluster, storeKey } from "./shared/requests.js";
 import { badge, button, heading } from "./shared/widgets.js";
 import { alerts } from "./views/alerts.js";
@@ -25,11 +26,12 @@ import { topics } from "./views/topics.js";
 //   load    asks the cluster for more: at the start, after a change, and when a broker or the controller comes or goes
 //   retry   replaces `load` in the last case
 //   close   ends what it has started
+// and `isLocal`, as `markFreshness` takes it.
 const VIEWS = new Map(Object.entries({ "": overview, topics, topic, records, "dead-letters": deadLetters, groups, group, brokers, broker, cluster, security, sql, changes, alerts, moves: cluster }));
 const MENU_ENTRY = { topic: "topics", records: "topics", "dead-letters": "topics", group: "groups", broker: "brokers", moves: "cluster" };
 const RETRY_S = 1; // until the first poll has ended
 const NOT_FOUND = 404;
-const LASTING_ERRORS = [403, NOT_FOUND, 409]; // of the overview: the page lacks the key, or is for another cluster
+const LASTING_ERRORS = [401, 403, NOT_FOUND, 409]; // of the overview: the page lacks the password or the key, or is for another cluster
 const byId = (id) => document.getElementById(id);
 
 let view = {};
@@ -38,6 +40,7 @@ let refreshCount = 0;
 let hasState = false; // whether a poll has succeeded
 let isLoaded = false;
 let nodes = ""; // which of them answered in the last poll
+let answers = { monitorAnswers: true, clusterAnswers: true };
 let replacedBy = null; // "findings" or "missing", while that is shown in place of the view
 
 function showView() {
@@ -52,6 +55,7 @@ function showView() {
   replacedBy = null;
   isLoaded = false;
   view = VIEWS.get(name)?.(root) ?? {};
+  markFreshness(root, view, answers);
   if (!VIEWS.has(name)) root.append(...missing("This page does not exist."));
   refresh();
 }
@@ -72,6 +76,7 @@ async function refresh() {
     if (replacedBy === "findings") return showView();
     waitS = state.intervalSeconds;
     showStatus(state);
+    setAnswers({ monitorAnswers: true, clusterAnswers: !state.trouble });
     const earlierNodes = nodes;
     nodes = JSON.stringify([!state.trouble, state.controllersAnswer, state.brokers.map(({ alive }) => alive)]);
     if (!isLoaded) view.load?.();
@@ -91,8 +96,7 @@ async function refresh() {
 // Asking again would not help.
 function showDeadEnd({ message, status }) {
   view.close?.();
-  byId("light").className = "light";
-  byId("light").ariaLabel = "Health: unknown";
+  showHealth("unknown");
   replaceView("missing", status === NOT_FOUND ? [heading(message), el("a", { href: "/" }, "Go to the overview")] : heading(message, button("Reload", () => location.reload())));
 }
 
@@ -100,6 +104,8 @@ async function showFailure(error) {
   if (error.status === NOT_FOUND) return replaceView("missing", missing(error.message));
   // If no poll has ever succeeded, the findings of kcli doctor say why.
   const checks = hasState || !error.status ? null : await getJson("findings").catch(() => null);
+  showHealth("unknown");
+  if (hasState) setAnswers({ monitorAnswers: false, clusterAnswers: false });
   if (!checks?.findings.length) return showError(error.message);
   replaceView("findings", healthBanner({ ...checks, health: { level: "critical" }, outage: "The cluster does not answer." }));
 }
@@ -111,15 +117,24 @@ function replaceView(reason, content) {
   show(byId("view"), content);
 }
 
+function setAnswers(newAnswers) {
+  answers = newAnswers;
+  if (!replacedBy) markFreshness(byId("view").firstChild, view, answers);
+}
+
+function showHealth(level) {
+  byId("light").className = `light ${level}`;
+  byId("light").ariaLabel = `Health: ${level}`;
+}
+
 function showStatus(state) {
   const { health, trouble, notKept, notTold } = state;
   const level = trouble ? "critical" : health.level;
-  byId("light").className = `light ${level}`;
-  byId("light").ariaLabel = `Health: ${level}`;
+  showHealth(level);
   byId("looked").textContent = `${formatTimeOfDay(state.time)}, every ${state.intervalSeconds} s`;
   const subject = parameter("name") || document.querySelector("header [aria-current]")?.textContent;
   document.title = visibleText(`${level === "good" ? "" : "⚠ "}${subject ? `${subject} · ` : ""}${shownCluster()?.title ?? ""} · kcli monitor`);
-  if (trouble) showError(`The cluster has not answered since ${formatTimeOfDay(state.troubleSince)}: ${trouble.message}. The data below is older.`);
+  if (trouble) showError(`The cluster has not answered since ${formatTimeOfDay(state.troubleSince)}: ${trouble.message}. The outdated figures below are from ${formatTimeOfDay(state.time)}.`);
   else if (!state.controllersAnswer) showError("No active controller responds. Leaders and in-sync replicas are unknown, and changes may time out.");
   else if (notKept) showError(`The history cannot be written: ${notKept.message}`);
   else if (notTold) showError(notTold.message);

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from kcli.monitor.json_output import Row
 from kcli.monitor.records.selection import record_command
 from kcli.records.consoles.decoding_formatter import DecodingFormatter
-from kcli.records.plan.dead_letter_headers import ERROR_PREFIXES, HeaderReader
+from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.render.console import DecodedPart, DecodedRecord, Json
 from kcli.records.serialization import KEY, VALUE, framing
 from kcli.records.serialization.decoder import RecordDecoder
@@ -20,8 +20,11 @@ CUT_CHARACTERS, CUT_HEADERS = 2_000, 20
 class RecordRows:
     """Converts Kafka records to JSON rows for the monitor's web page. Large records are truncated unless `whole`."""
 
-    def __init__(self, topic: str, decoder: RecordDecoder, cluster_options: Sequence[str], *, whole: bool) -> None:
+    def __init__(
+        self, topic: str, decoder: RecordDecoder, cluster_options: Sequence[str], causes: HeaderReader, *, whole: bool
+    ) -> None:
         self._topic, self._cluster_options, self._whole = topic, cluster_options, whole
+        self._causes = causes
         self._json = DecodingFormatter(Json(), decoder)
 
     def row(self, partition: int, has_append_time: bool, record: Record) -> Row:
@@ -47,18 +50,18 @@ class RecordRows:
             "key": key,
             "value": value,
             "headers": headers,
-            "letter": _dead_letter_origin(record),
+            "letter": _dead_letter_origin(record, self._causes),
             "json": line and line.rstrip("\n"),
             "line": shell_commands.line(words, self._cluster_options),
         }
 
 
-def _dead_letter_origin(record: Record) -> Row | None:
+def _dead_letter_origin(record: Record, causes: HeaderReader) -> Row | None:
     """Return a dead-letter record's origin and its error headers, or None if no header specifies an origin."""
-    cause = HeaderReader().cause(record.headers)
+    cause = causes.cause(record.headers)
     if cause.origin is None:
         return None
-    error_headers = {_text(name) for name, _ in record.headers if name.startswith(ERROR_PREFIXES)}
+    error_headers = {_text(name) for name, _ in record.headers if causes.is_error_header(name)}
     return {"origin": cause.origin, "partition": cause.partition, "errorHeaders": sorted(error_headers)}
 
 

@@ -217,11 +217,19 @@ PROTECTION = (
     ),
     GuardBug(
         name="the-monitor-overwrites-a-changed-config",
-        file="kcli/monitor/command_requests.py",
-        old="for configs, values in previewed_values.items():",
-        new="for configs, values in ():",
+        file="kcli/monitor/target_checks.py",
+        old="for before, after in zip(previewed.values, current.values, strict=True):",
+        new="for before, after in ():",
         harm="a confirmation overwrites a value that its preview has not shown",
         tests=("tests/unit/kcli/monitor/test_confirmations.py::test_a_config_is_changed_after_the_preview",),
+    ),
+    GuardBug(
+        name="an-undo-deletes-a-later-password",
+        file="kcli/commands/configs/alter.py",
+        old="return next(filter(None, later_ids), None)",
+        new="return None",
+        harm="the undo of an old change locks a user out",
+        tests=("tests/unit/kcli/changes/test_later_passwords.py",),
     ),
     GuardBug(
         name="the-monitor-takes-any-context-name",
@@ -436,7 +444,7 @@ KEEPING_DATA = (
     GuardBug(
         name="a-replay-follows-inherited-headers",
         file="kcli/commands/dead_letters/plan.py",
-        old="not (original and _is_same(dead_letter.record, original))",
+        old="not (original and is_same(dead_letter.record, original))",
         new="False",
         harm="a topic gets a record of another one",
         tests=("tests/unit/kcli/commands/dead_letters/test_decisions.py",),

@@ -36,6 +36,9 @@ def open_tab(browser: Browser, url: str, **context_options: Any) -> Iterator[Pag
     """Open a tab with separate storage. On exit, assert that it had no script errors and no cross-origin requests."""
     origin = "/".join(url.split("/")[:3])
     complaints: list[str] = []
+    context_options.setdefault(
+        "timezone_id", "Europe/Berlin"
+    )  # in UTC, a time that is read in the wrong zone looks right
     with browser.new_context(permissions=["clipboard-read", "clipboard-write"], **context_options) as context:
         context.set_default_timeout(WAIT_MS)
         page = context.new_page()

@@ -19,8 +19,8 @@ SHOWN = "<img src=x onerror=\"document.title='caught'\">=1+1\\u202egnp\\u001b[31
 
 
 @contextmanager
-def running_monitor(directory: Path, *options: str) -> Iterator[str]:
-    """Run kcli monitor and yield its URL. On exit, assert that Ctrl-C ends it without output on standard error."""
+def running_monitor(directory: Path, *options: str, stop_signal: int = signal.SIGINT) -> Iterator[str]:
+    """Run kcli monitor and yield its URL. On exit, assert that the signal ends it without output on standard error."""
     environment = {
         "PYTHONPATH": str(ROOT),
         "XDG_STATE_HOME": str(directory),
@@ -32,7 +32,7 @@ def running_monitor(directory: Path, *options: str) -> Iterator[str]:
         try:
             assert process.stdout
             yield process.stdout.readline().strip()
-            process.send_signal(signal.SIGINT)
+            process.send_signal(stop_signal)
             _, errors = process.communicate(timeout=60)
             assert not errors, errors
         finally:

@@ -2,6 +2,7 @@
 // the command's preview, and the change only after the user has answered its question.
 import { currentView } from "./address.js";
 import { el, newId, rememberFocus, show } from "./dom.js";
+import { withFieldNames } from "./field-names.js";
 import { formFields } from "./form.js";
 import { SESSION_CHANGED, failureText, postJson, refreshSession, session, shownCluster } from "./requests.js";
 import { badge, button, commandLine, note } from "./widgets.js";
@@ -27,11 +28,12 @@ export const STATES = {
 //   derive  a function of the inputs' values and their first values, which returns fields that replace them
 //   about   what the user should know first
 //   danger  whether something is lost
-//   folds   the states in which the command's output is folded away, because it is in Kafka's technical words
 //   reword  a function of the command's output: the text that is shown instead
+//   warns   whether that text has only warnings
 //   after   a function of the output: what else is shown when it is done
 //   next    a function of the form's values: the address to go to when it is done and the dialog is closed
-export const openChange = (change) => new ChangeDialog(change).begin();
+// Only one dialog is open at a time, also after a double click.
+export const openChange = (change) => document.querySelector("dialog[open]") || new ChangeDialog(change).begin();
 
 // A protected cluster is changed only by a user who types the name of its context.
 const CONTEXT_NAME = {
@@ -62,6 +64,7 @@ class ChangeDialog {
     document.addEventListener(SESSION_CHANGED, this.onSessionChange);
     this.fieldset = el("fieldset", {}, this.form.root);
     this.line = el("div", { class: "command" });
+    this.target = el("p", { class: "target" });
     this.meaning = el("div", { class: "meaning", "aria-live": "polite" });
     this.result = el("div", { role: "status" });
     this.buttons = el("div", { class: "buttons" });
@@ -71,7 +74,7 @@ class ChangeDialog {
       if (!session.readOnly && !this.fieldset.disabled) this.start();
     };
     const title = el("h2", { id: titleId }, change.title, " ", el("span", { class: "cluster" }, "at ", shownCluster()?.description));
-    const content = [title, change.about && el("p", {}, change.about), this.fieldset, this.line, this.meaning];
+    const content = [title, change.about && el("p", {}, change.about), this.fieldset, this.line, this.target, this.meaning];
     this.dialog = el("dialog", { "aria-labelledby": titleId, onclose: () => this.closed() }, el("form", { onsubmit }, content, this.result, this.buttons));
     document.body.append(this.dialog);
     this.dialog.showModal();
@@ -115,6 +118,7 @@ class ChangeDialog {
     this.fieldset.disabled = false;
     this.form.adapt();
     this.result.replaceChildren();
+    show(this.target);
     if (session.readOnly) show(this.result, note(`Copy the command to run it in a terminal. ${failureText(session.readOnly)}`));
     else show(this.result, result);
     if (this.repeatsError) show(this.line);
@@ -173,16 +177,17 @@ class ChangeDialog {
   }
 
   showStatus(status) {
-    const { id, state, output, question, line, meaning } = (this.status = status);
+    const { id, state, output, question, line, target, meaning } = (this.status = status);
     const isOver = state !== "running" && state !== "asking";
     if (isOver && state !== "declined") document.dispatchEvent(new Event(CHANGED));
     if (!this.dialog.open) return state === "running" ? this.askAgain() : this.declineIfOwn();
     if (!isOver) this.askAgain();
     if (!this.startedValues) show(this.line, commandLine(line));
+    show(this.target, "Target: ", el("b", { class: "name" }, target));
     this.showMeaning(meaning);
-    const printed = output.trim() ? el("pre", { tabindex: 0 }, (this.change.reword?.(output) ?? output).trimEnd().replaceAll("\t", "  ")) : null;
-    const isFolded = printed && this.change.folds?.includes(state);
-    const text = isFolded ? el("details", {}, el("summary", { class: "quiet" }, "Command output"), printed) : printed;
+    const printed = withFieldNames(this.change.reword?.(output) ?? output).trimEnd().replaceAll("\t", "  ");
+    const style = [state !== "running" && "preview", this.change.warns && "notice"].filter(Boolean).join(" ");
+    const text = printed ? el("pre", { tabindex: 0, class: style }, printed) : null;
     const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));
     const canEdit = this.startedValues && this.hasInputs;
     if (state === "declined" && this.startedValues) return canEdit ? this.showForm() : this.dialog.close();

@@ -47,7 +47,8 @@ export function diskUse(directory) {
   );
 }
 
-export const brokerState = (row) => (row.alive ? badge("good", "up") : badge("critical", "down"));
+const BROKER_STATES = { true: ["good", "up"], false: ["critical", "down"], null: ["warning", "unknown"] };
+export const brokerState = (row) => badge(...BROKER_STATES[row.alive]);
 const outOfSync = (count) => (count ? badge("warning", formatCount(count)) : formatCount(count));
 
 export const BROKER_COLUMNS = [

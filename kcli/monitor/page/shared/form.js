@@ -1,6 +1,7 @@
 // The fields of all forms.
 import { el, newId, show } from "./dom.js";
-import { formatTime, withZone } from "./format.js";
+import { formatTime } from "./format.js";
+import { readingOf, withZone } from "./times.js";
 
 const HOUR_MS = 3600000;
 
@@ -11,13 +12,16 @@ const HOUR_MS = 3600000;
 //   value        at the start
 //   hint         shown in an empty field
 //   help         shown below the field; a text, or a function that returns one
+//   start        for a time that ends a range: the name of the input with its start
+//   valueFor     a function of the values: the text of the field, until the user edits it
 //   showIf       a function of the values; a hidden field has no value
 // Returns the element, a function that returns the values, and `adapt`, which evaluates the functions above again.
 export function formFields(inputs, onchange = () => {}) {
   const fields = inputs.map(field);
   const valuesOf = (some) => Object.fromEntries(some.map(({ input, value }) => [input.name, value()]));
   const adapt = () => {
-    for (const { input, root, setChoices, helpElement } of fields) {
+    for (const { input, root, setChoices, helpElement, follow } of fields) {
+      follow?.(valuesOf(fields));
       if (typeof input.help === "function") show(helpElement, input.help());
       root.hidden = input.showIf ? !input.showIf(valuesOf(fields)) : false;
       if (typeof input.choices === "function") setChoices(input.choices(valuesOf(fields)));
@@ -39,29 +43,49 @@ function field(input) {
   const { kind = "text", title, help } = input;
   const helpElement = help ? el("small", { id: newId(), class: "quiet" }, help) : null;
   const isGroup = kind === "radio" || kind === "checkboxes";
-  const { control, value, setChoices, extra } = (isGroup ? optionGroup : (CONTROLS[kind] ?? textInput))(input);
+  const { control, value, setChoices, extra, follow = followValue(control, input) } = (isGroup ? optionGroup : (CONTROLS[kind] ?? textInput))(input);
   if (helpElement) control.setAttribute("aria-describedby", helpElement.id);
   if (Array.isArray(input.choices)) setChoices(input.choices);
   control.id = newId();
   const label = isGroup ? el("legend", {}, title) : el("label", { for: control.id }, title);
   const username = kind === "password" && el("input", { type: "text", hidden: true, autocomplete: "username" }); // browsers expect one first
   const parts = kind === "checkbox" ? [control, label] : [label, username, control];
-  return { input, value, setChoices, helpElement, root: el(isGroup ? "fieldset" : "div", { class: `field ${kind}` }, parts, extra, helpElement) };
+  return { input, value, setChoices, helpElement, follow, root: el(isGroup ? "fieldset" : "div", { class: `field ${kind}` }, parts, extra, helpElement) };
 }
 
 const TYPED = { autocomplete: "off", autocapitalize: "off", spellcheck: "false" };
 
+function followValue(control, { valueFor }) {
+  if (!valueFor) return null;
+  let isEdited = false;
+  control.addEventListener("input", () => (isEdited = true));
+  return (values) => isEdited || (control.value = valueFor(values));
+}
+
 function textInput({ kind = "text", name, value, hint, suggestions }) {
-  const isTime = kind === "time";
-  const list = suggestions || isTime ? el("datalist", { id: newId() }) : null;
-  const times = ["-15m", "-1h", "-1d", "-7d", formatTime(Date.now() - HOUR_MS).slice(0, 16)];
-  if (list) Promise.resolve(suggestions ?? times).then((texts) => show(list, texts.map((text) => el("option", { value: text }))));
+  const list = suggestions ? el("datalist", { id: newId() }) : null;
+  if (list) Promise.resolve(suggestions).then((texts) => show(list, texts.map((text) => el("option", { value: text }))));
   const attributes = kind === "password" ? { type: kind, autocomplete: "new-password", required: true } : { type: "text", ...TYPED };
-  const control = el("input", { ...attributes, name, value, placeholder: hint ?? (isTime && `-1h, or ${times.at(-1)}`), list: list?.id });
-  return { control, extra: list, value: () => (isTime ? withZone(control.value) : control.value) };
+  const control = el("input", { ...attributes, name, value, placeholder: hint, list: list?.id });
+  return { control, extra: list, value: () => control.value };
 }
 
 const CONTROLS = {
+  // The line below the field shows how its text is read.
+  time({ name, value, hint, start }) {
+    const suggestions = ["-15m", "-1h", "-1d", "-7d", formatTime(Date.now() - HOUR_MS).slice(0, 16)];
+    const { control, extra } = textInput({ name, value, suggestions, hint: hint ?? `-1h, or ${suggestions.at(-1)}` });
+    const reading = el("small", { id: newId(), class: "quiet reading" });
+    control.setAttribute("aria-describedby", reading.id);
+    let latest = null;
+    async function follow(values) {
+      const typed = JSON.stringify([values[name], values[start]]);
+      if (latest === (latest = typed)) return;
+      const text = await readingOf(values[name], values[start]);
+      if (typed === latest) show(reading, text);
+    }
+    return { control, extra: [extra, reading], follow, value: () => withZone(control.value) };
+  },
   lines({ name, value, hint, rows = 3 }) {
     const control = el("textarea", { ...TYPED, name, value, rows, placeholder: hint });
     return { control, value: () => control.value };

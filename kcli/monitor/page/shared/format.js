@@ -4,8 +4,6 @@ export const UNKNOWN = "–";
 const BYTE_UNITS = ["B", "kB", "MB", "GB", "TB", "PB"];
 const TIME_UNITS = [[86400, "d"], [3600, "h"], [60, "m"], [1, "s"]];
 const NUMBERS = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
-const TYPED_TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?([-+]\d\d:\d\d)?)?$/;
-const INFORMAL_TIME = /^(?:today|yesterday|(?:today |yesterday )?\d\d?:\d\d(?::\d\d)?)$/i;
 
 const ifKnown = (value, format) => (value === null || value === undefined ? UNKNOWN : format(value));
 
@@ -46,13 +44,6 @@ export const formatDuration = (seconds) =>
     const rest = Math.floor((duration % size) / nextSize);
     return `${Math.floor(duration / size)}${unit}${rest ? ` ${rest}${nextUnit}` : ""}`;
   });
-
-// The page shows local times, and kcli reads a time without a zone as UTC: so a typed time gets the browser's zone.
-export function withZone(text) {
-  if (INFORMAL_TIME.test(text.trim())) return `${text.trim()}${text.includes(":") ? "" : " 00:00"}${zoneOf(Date.now())}`;
-  const [, date, time = "00:00", zone = zoneOf(`${date}T${time}`)] = TYPED_TIME.exec(text.trim()) ?? [];
-  return date && zone ? `${date}T${time}${zone}` : text;
-}
 
 // A number of milliseconds or bytes in the largest unit that keeps it exact, as the forms take it.
 export function withUnit(number, unit) {

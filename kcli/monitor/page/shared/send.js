@@ -4,9 +4,9 @@ import { openChange } from "./change.js";
 import { el } from "./dom.js";
 import { indentJson } from "./format.js";
 import { getJson } from "./requests.js";
-import { button } from "./widgets.js";
+import { button, headerNames } from "./widgets.js";
 
-const ENCODINGS = [["text", "text"], ["schema", "JSON, encoded with a schema"], ["base64", "bytes, in base64"], ["null", "null"]];
+const ENCODINGS = [["text", "text"], ["crlf", "text, with CRLF line ends"], ["schema", "JSON, encoded with a schema"], ["base64", "bytes, in base64"], ["null", "null"]];
 const SCHEMA_HEADER = /^__(key|value)_schema_id$/;
 const SENT = /^Sent to (\S+)-(\d+), offset (\d+)\.$/m;
 const MIN_ROWS = 6;
@@ -20,14 +20,34 @@ function schemaChoices({ schema }) {
   return [...own, ["", "the topic's latest"]];
 }
 
+const toBase64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(""));
+const fromBase64 = (text) => new TextDecoder().decode(Uint8Array.from(atob(text), (character) => character.charCodeAt(0)));
+
+// The text that a field has for a content, in the chosen encoding.
+function textAs(content, encoding, kind) {
+  const text = content.text ?? "";
+  if (content.as === "schema") return kind === "lines" ? indentJson(text) : text;
+  if ((content.as === "base64") === (encoding === "base64")) return text;
+  return encoding === "base64" ? toBase64(text) : fromBase64(text);
+}
+
+// A field has only line feeds, and a key's field not even these. A text with other line ends is edited in base64.
+function firstEncoding({ as, text }, kind) {
+  if (as !== "text" || !(kind === "lines" ? /\r/ : /[\r\n]/).test(text)) return as;
+  return kind === "lines" && !/\r(?!\n)|(?<!\r)\n/.test(text) ? "crlf" : "base64";
+}
+
 function contentInputs(name, title, content, kind, hint) {
-  const value = content.as === "schema" && kind === "lines" ? indentJson(content.text) : content.text;
-  const rows = Math.min(MAX_ROWS, Math.max(MIN_ROWS, (value ?? "").split("\n").length));
+  const encoding = firstEncoding(content, kind);
+  const value = textAs(content, encoding, kind);
+  const valueFor = (values) => textAs(content, values[`${name}As`] || encoding, kind);
+  const encodings = ENCODINGS.filter(([choice]) => choice !== "crlf" || kind === "lines");
+  const rows = Math.min(MAX_ROWS, Math.max(MIN_ROWS, value.split("\n").length));
   const choices = schemaChoices(content);
   const hasChoice = (values) => values[`${name}As`] === "schema" && choices.length > 1;
   return [
-    { name, title, kind, rows, value, hint, showIf: (values) => values[`${name}As`] !== "null" },
-    { name: `${name}As`, title: `${title} as`, kind: "select", choices: ENCODINGS, value: content.as },
+    { name, title, kind, rows, value, valueFor, hint, showIf: (values) => values[`${name}As`] !== "null" },
+    { name: `${name}As`, title: `${title} as`, kind: "select", choices: encodings, value: encoding },
     { name: `${name}Schema`, title: `Schema of the ${name}`, kind: "select", choices, value: choices[0][0], showIf: hasChoice },
   ];
 }
@@ -36,13 +56,6 @@ function recordLink(output) {
   const [, name, partition, offset] = SENT.exec(output) ?? [];
   const onclick = ({ target }) => target.closest("dialog").close();
   return name && el("a", { href: addressOf("records", { name, partition, offset }), onclick }, "Show the record");
-}
-
-// A field would change line breaks in a key, and carriage returns anywhere: such a text is edited in base64.
-function editable(content, unsafe) {
-  if (content.as !== "text" || !unsafe.test(content.text)) return content;
-  const bytes = Array.from(new TextEncoder().encode(content.text), (byte) => String.fromCharCode(byte));
-  return { as: "base64", text: btoa(bytes.join("")) };
 }
 
 function headerLines({ headers, json, leftOut = [] }) {
@@ -69,8 +82,8 @@ export function openSend(topic, record, about) {
     about,
     fields: { form: "send" },
     inputs: [
-      ...contentInputs("key", "Key", editable(record.key, /[\r\n]/), "text", record.json ? null : "none"),
-      ...contentInputs("value", "Value", editable(record.value, /\r/), "lines"),
+      ...contentInputs("key", "Key", record.key, "text", record.json ? null : "none"),
+      ...contentInputs("value", "Value", record.value, "lines"),
       { name: "headers", title: "Headers", kind: "lines", rows: 2, hint: "source=web", value: record.headers && headerLines(record) },
       topicInput("topic", "Topic", topic),
       { name: "partition", title: "Partition", hint: "by the key", help: ownPartition },
@@ -89,10 +102,21 @@ export const openSendAgain = (topic, record) =>
     after: recordLink,
   });
 
-// The form for a dead letter: to where it came from, without the headers that describe its failure.
-export function openRepair(record) {
+const NOT_REPLAYED = "The dead-letter record stays in its topic and does not count as replayed, so a later replay produces the original.";
+
+// The form for a dead letter: to where it came from, without the headers that describe its failure. If it has no value,
+// the form has the record that has failed, which a replay would fetch too.
+export async function openRepair(topic, record) {
   const { origin, partition, errorHeaders } = record.letter;
-  openSend(origin, { ...record, partition, leftOut: errorHeaders }, "The dead-letter record stays in its topic and does not count as replayed, so a later replay produces the original.");
+  const place = { name: topic, partition: record.partition, offset: record.offset, ...headerNames() };
+  let [source, about] = [record, NOT_REPLAYED];
+  if (record.value.text === null) {
+    const { record: original, reason } = await getJson("original", place).catch((error) => ({ reason: error.message }));
+    source = original ?? record;
+    const finding = original ? `This is the original record from ${origin}.` : `Its original was not found in ${origin}, so enter a value. ${reason ?? ""}`;
+    about = `The dead-letter record has no value. ${finding} ${NOT_REPLAYED}`;
+  }
+  openSend(origin, { ...source, partition, leftOut: errorHeaders }, about);
 }
 
 // If the topic has schemas, they are chosen, so that no record is sent that its consumers cannot read.

@@ -23,13 +23,15 @@ export const heading = (title, ...actions) =>
 export const tile = (title, value, details = "", level = "") =>
   el("div", { class: `tile ${level}` }, el("span", {}, title), el("strong", {}, value), el("small", {}, details));
 
-// Links between the views of one topic.
+export const headerNames = () => ({ originHeader: parameter("originHeader"), reasonHeader: parameter("reasonHeader") });
+
+// Links between the views of one topic. They keep the custom names of its dead-letter headers.
 export const topicTabs = () =>
   el(
     "nav",
     { class: "tabs", "aria-label": "Views of this topic" },
     [["topic", "Overview"], ["records", "Records"], ["dead-letters", "Dead letters"]].map(([view, title]) =>
-      el("a", { href: addressOf(view, { name: parameter("name") }), "aria-current": view === currentView() && "page" }, title)),
+      el("a", { href: addressOf(view, { name: parameter("name"), ...headerNames() }), "aria-current": view === currentView() && "page" }, title)),
   );
 
 // text: what is copied, or a function that returns it, possibly later.

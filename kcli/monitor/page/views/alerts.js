@@ -1,6 +1,6 @@
 // Alerts: active ones, those that were sent, and the rules.
 import { el, show } from "../shared/dom.js";
-import { formatCount, formatTime } from "../shared/format.js";
+import { UNKNOWN, formatTime } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { Table, numberColumn } from "../shared/table.js";
 import { badge, commandLine, heading, section } from "../shared/widgets.js";
@@ -24,7 +24,7 @@ const filter = (row) => {
 
 const RULE_COLUMNS = [
   { title: "Condition", field: "when" },
-  numberColumn("Above", "above", (above) => formatCount(above || null)),
+  numberColumn("Above", "above", (above) => (above ? above.toLocaleString("en", { maximumFractionDigits: 20 }) : UNKNOWN)),
   { title: "For", cell: filter },
   { title: "Duration", field: "lasting", format: (seconds) => (seconds === null ? "default" : `${seconds} s`), wide: true },
 ];
@@ -61,5 +61,5 @@ export function alerts(root) {
     sent.show(response.told);
     rules.show(response.rules);
   }
-  return { update };
+  return { update, isLocal: true };
 }

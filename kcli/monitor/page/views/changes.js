@@ -12,7 +12,7 @@ const buttons = ({ id, command, hasOutput, undo, isUndone }) => [
 ];
 
 const COLUMNS = [
-  { title: "Command", field: "command", cell: (row) => [el("code", {}, row.command), el("small", { class: "narrow" }, `${row.user}, ${formatTime(row.time)}`)] },
+  { title: "Command", field: "command", cell: (row) => [el("code", {}, row.command), row.target && el("small", {}, "Target: ", row.target), el("small", { class: "narrow" }, `${row.user}, ${formatTime(row.time)}`)] },
   { title: "User", field: "user", cell: (row) => el("span", { class: "user", title: row.address }, row.user), wide: true },
   { title: "Time", field: "time", format: formatTime, number: true, wide: true },
   { title: "Result", field: "event", cell: (row) => badge(...(STATES[row.event] ?? STATES.unknown)) },
@@ -44,5 +44,5 @@ export function changes(root) {
     const response = await table.load("changes");
     show(file, response && note("The whole audit log is in ", el("code", {}, response.file), "."));
   }
-  return { update };
+  return { update, isLocal: true };
 }

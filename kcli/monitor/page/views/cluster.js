@@ -20,7 +20,7 @@ const MOVE_COLUMNS = [
 
 const controllerRole = (row) => {
   if (row.isLeader) return badge("good", "active");
-  if (row.late) return badge("critical", "down or behind");
+  if (row.late) return row.voter ? badge("critical", "down or behind") : badge("warning", "observer, down or behind");
   return row.voter ? "follower" : "observer";
 };
 
@@ -31,8 +31,9 @@ const CONTROLLER_COLUMNS = [
   { title: "Caught up", field: "lastCaughtUp", format: formatTime, wide: true },
 ];
 
-function showQuorum(table, { quorum, controllersAnswer }) {
-  if (!controllersAnswer) table.showReason([badge("critical", "no leader"), " Too few controllers answer to elect one."]);
+function showQuorum(table, { quorum, controllersAnswer, trouble }) {
+  if (trouble) table.showReason("It is unknown while the cluster does not answer.");
+  else if (!controllersAnswer) table.showReason([badge("critical", "no leader"), " Too few controllers answer to elect one."]);
   else table.show(quorum?.nodes.map((node) => ({ ...node, isLeader: node.id === quorum.leader })) ?? []);
 }
 
@@ -85,7 +86,8 @@ export function cluster(root) {
     showQuorum(quorum, state);
     show(quorum.footer, state.quorum && note(`Epoch ${formatCount(state.quorum.epoch)}, metadata up to offset ${formatCount(state.quorum.highWatermark)}.`));
     const { moves: rows, total } = await getJson("moves");
-    if (rows) moves.show(rows);
+    if (state.trouble && !total) moves.showReason("They are unknown while the cluster does not answer.");
+    else if (rows) moves.show(rows);
     else moves.showReason("The cluster does not report them.");
     show(moves.footer, total > rows?.length && note(`${countOf(total, "partition")} are being reassigned; the first ${formatCount(rows.length)} are listed.`));
     stop.hidden = !total;

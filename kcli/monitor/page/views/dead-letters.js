@@ -1,6 +1,7 @@
 // The records of a dead letter topic, grouped by where they came from and why they failed, and their replay.
 import { addressOf, parameter, setParameters } from "../shared/address.js";
 import { el, show } from "../shared/dom.js";
+import { withFieldNames } from "../shared/field-names.js";
 import { formFields } from "../shared/form.js";
 import { countOf, formatCount, formatTime } from "../shared/format.js";
 import { openReplay } from "../shared/replay.js";
@@ -41,7 +42,8 @@ function columns(selection) {
 export function deadLetters(root) {
   const name = parameter("name");
   const form = formFields(INPUTS.map((input) => ({ ...input, value: parameter(input.name) })));
-  let selection = {};
+  let selection = { topic: name, ...form.values() }; // as it was submitted
+  const tabs = el("div", {}, topicTabs());
   let controller = null;
   let hasFailed = false;
   const replayAll = button("Replay all", () => openReplay(selection), { hidden: true });
@@ -50,7 +52,6 @@ export function deadLetters(root) {
   async function load() {
     controller?.abort();
     controller = new AbortController();
-    selection = { topic: name, ...form.values() };
     replayAll.hidden = true;
     table.showReason("Reading …");
     show(table.footer);
@@ -61,20 +62,22 @@ export function deadLetters(root) {
     } catch (error) {
       if (error.name === "AbortError") return;
       hasFailed = true;
-      return table.showReason(error.message);
+      return table.showReason(withFieldNames(error.message));
     }
     const hasLetters = result.groups.some(({ origin, exception }) => origin || exception);
     if (hasLetters || !result.count) table.show(result.groups);
     else table.showReason(`None of its ${countOf(result.count, "record")} has dead-letter headers. If they use custom headers, enter the names.`);
     replayAll.hidden = !result.groups.some(({ origin }) => origin);
-    show(table.footer, hasLetters && result.notices.map((text) => note(text)), terminalLines(result.line));
+    show(table.footer, hasLetters && result.notices.map((text) => note(withFieldNames(text))), terminalLines(result.line));
   }
   const onsubmit = (event) => {
     event.preventDefault();
     setParameters(form.values(), { remember: true });
+    selection = { topic: name, ...form.values() };
+    show(tabs, topicTabs());
     load();
   };
   form.root.append(el("button", { type: "submit", class: "primary" }, "Read"));
-  root.append(heading(name), topicTabs(), el("section", {}, el("form", { class: "inline", onsubmit }, form.root)), table.root);
+  root.append(heading(name), tabs, el("section", {}, el("form", { class: "inline", onsubmit }, form.root)), table.root);
   return { load, retry: () => hasFailed && load(), close: () => controller?.abort() };
 }

@@ -87,37 +87,24 @@ const tiles = (details) => [
 export function group(root) {
   const name = parameter("name");
   let details = {};
-  let delays = [];
-  const [summary, stuck, commands] = [el("div", { class: "tiles" }), el("div"), el("div")];
+  const [summary, notices, stuck, commands] = [el("div", { class: "tiles" }), el("div"), el("div"), el("div")];
   const charts = chartRow("group", name, CHARTS);
   const partitions = new Table("Partitions", PARTITION_COLUMNS, { id: "partitions", sortedBy: "lag", empty: "It has committed no offsets." });
   const members = new Table("Members", MEMBER_COLUMNS, { id: "members", empty: "It has no members." });
   const buttons = [changeButton("Reset offsets", () => reset(name, details)), changeButton("Delete group", () => deletion(name), { class: "danger" })];
-  root.append(heading(name, buttons), summary, stuck, charts.root, partitions.root, members.root, commands);
+  root.append(heading(name, buttons), summary, notices, stuck, charts.root, partitions.root, members.root, commands);
 
   async function update() {
     details = await getJson("group", { name });
     partitions.setGap(details.coordinatorAnswers ? null : "Its coordinator does not respond, so its lag is unknown.");
     members.setGap(details.members === null ? "They are unknown." : null);
-    showLag();
+    show(summary, tiles(details));
+    show(notices, details.notices.map((text) => el("p", { class: "notice" }, text)));
+    partitions.show(details.rows);
     show(stuck, stuckPartitions(details.stuckAt));
     members.show(details.owners);
     show(commands, terminalLines(...Object.values(details.commands)));
     await charts.draw();
-    // Without an answer, the values of the poll stay.
-    ({ rows: delays } = await getJson("group-delays", { name }).catch(() => ({ rows: [] })));
-    showLag();
-  }
-
-  // A poll knows the delay of only one partition of each group.
-  function showLag() {
-    const place = (row) => `${row.topic} ${row.partition}`;
-    const byPlace = new Map(delays.map((row) => [place(row), row]));
-    const withDelay = (row, { lagSeconds = null, unreadSince } = byPlace.get(place(row)) ?? {}) => (row.lagSeconds === null && row.lag ? { ...row, lagSeconds, unreadSince } : row);
-    const rows = details.rows.map((row) => withDelay(row));
-    const { lagSeconds, unreadSince } = rows.reduce((longest, row) => (row.lagSeconds > longest.lagSeconds ? row : longest), details);
-    show(summary, tiles({ ...details, lagSeconds, unreadSince }));
-    partitions.show(rows);
   }
   return { update };
 }

@@ -72,13 +72,13 @@ const solution = (finding) => [
 const delay = (ms) => (ms === null ? "" : `delayed by up to ${formatCount(ms)} ms`);
 
 function tiles({ totals, brokers }) {
-  const up = brokers.filter((broker) => broker.alive).length;
+  const up = brokers.some(({ alive }) => alive === null) ? null : brokers.filter(({ alive }) => alive).length;
   const inSync = totals.partitionsOutOfSync === null ? null : totals.partitions - totals.partitionsWithoutLeader - totals.partitionsOutOfSync;
   const all = `of ${formatCount(totals.partitions)} in ${countOf(totals.topics, "topic")}`;
   return el(
     "div",
     { class: "tiles" },
-    tile("Brokers up", `${up} of ${brokers.length}`, "", up < brokers.length ? "critical" : ""),
+    tile("Brokers up", `${formatCount(up)} of ${brokers.length}`, "", up < brokers.length ? "critical" : ""),
     tile("Partitions in sync", formatCount(inSync), all, inSync === totals.partitions ? "" : "warning"),
     tile("Records in", perSecond(totals.recordsInPerSecond), formatTraffic(totals, "bytesInPerSecond")),
     tile("Records out", perSecond(totals.recordsOutPerSecond), formatTraffic(totals, "bytesOutPerSecond")),

@@ -7,7 +7,7 @@ import { excerpt, highlighted, textPattern } from "../shared/matches.js";
 import { getJson, reserveConnection, streamJson } from "../shared/requests.js";
 import { openReplay } from "../shared/replay.js";
 import { openRepair, openSend, openSendAgain, sendButton } from "../shared/send.js";
-import { badge, button, copyButton, heading, note, terminalLines, topicTabs } from "../shared/widgets.js";
+import { badge, button, copyButton, headerNames, heading, note, terminalLines, topicTabs } from "../shared/widgets.js";
 
 const MAX_SHOWN = 500; // records; the page forgets those that were found first
 const SUMMARY_CHARACTERS = 300;
@@ -24,7 +24,7 @@ const INPUTS = [
   // From an offset, records are read forwards.
   { name: "order", title: "Show", kind: "select", choices: ({ offset }) => (offset.trim() ? ORDERS.slice(1) : ORDERS) },
   { name: "since", title: "Since", kind: "time", hint: "-1h, or a date", showIf: isNotLive },
-  { name: "until", title: "Until", kind: "time", hint: "now", showIf: isNotLive },
+  { name: "until", title: "Until", kind: "time", hint: "now", start: "since", showIf: isNotLive },
   { name: "matchCase", title: "Match case", kind: "checkbox" },
   { name: "committed", title: "Read committed", kind: "checkbox" },
 ];
@@ -35,15 +35,15 @@ const causeInput = (cause) => ({ name: "cause", title: "Cause", kind: "select", 
 export function records(root) {
   const name = parameter("name");
   const inputs = parameter("cause") ? [...INPUTS, causeInput(parameter("cause"))] : INPUTS;
-  const headerNames = { originHeader: parameter("originHeader"), reasonHeader: parameter("reasonHeader") };
   const form = formFields(inputs.map((input) => ({ ...input, value: parameter(input.name) })));
   const results = el("section", { "aria-label": "Records" });
   const hasSchema = getJson("schemas", { name }).then(({ rows }) => rows?.some(({ subject }) => subject === `${name}-value`), () => false);
   let search = null;
+  let submitted = form.values();
 
   function start() {
     search?.stop();
-    search = new Search({ name, ...headerNames, ...form.values() });
+    search = new Search({ name, ...headerNames(), ...submitted });
     results.replaceChildren(search.root);
     search.run();
     hasSchema.then((isTrue) => isTrue && search.expectSchemas());
@@ -51,6 +51,7 @@ export function records(root) {
   const onsubmit = (event) => {
     event?.preventDefault();
     setParameters({ ...Object.fromEntries(INPUTS.map((input) => [input.name, ""])), ...form.values() }, { remember: true });
+    submitted = form.values();
     start();
   };
   form.root.append(el("button", { type: "submit", class: "primary" }, "Search"));
@@ -132,6 +133,9 @@ class Search {
   }
 
   add({ records: rows, notices = [], line, partial, ...progress }) {
+    // Live records are inserted above an opened one, which must stay where it is on the screen.
+    const opened = [...this.list.querySelectorAll("details[open]")].find(isOnScreen);
+    const top = opened?.getBoundingClientRect().top;
     this.isPartial ||= partial;
     this.line ??= line;
     for (const notice of notices) this.notices.add(notice);
@@ -139,9 +143,17 @@ class Search {
       this.progress = progress;
       this.found += rows.length;
       for (const row of rows) this.addRow(row);
-      while (this.list.children.length > MAX_SHOWN) this.list[this.isLive ? "lastChild" : "firstChild"].remove();
+      this.forgetOldest();
     }
     this.showProgress();
+    if (opened && this.isLive) scrollBy(0, opened.getBoundingClientRect().top - top);
+  }
+
+  // A record that the user has opened is kept.
+  forgetOldest() {
+    const closed = [...this.list.children].filter((item) => !item.firstChild.open);
+    const surplus = Math.max(0, this.list.children.length - MAX_SHOWN);
+    for (const item of (this.isLive ? closed.reverse() : closed).slice(0, surplus)) item.remove();
   }
 
   addRow(row) {
@@ -196,7 +208,14 @@ class Search {
   }
 }
 
+function isOnScreen(element) {
+  const { top, bottom } = element.getBoundingClientRect();
+  return bottom > 0 && top < innerHeight;
+}
+
 const textOf = ({ text, readable }) => readable ?? text;
+// Tabs and CRLF, as in a stack trace, would be shown as escapes.
+const withIndents = (text) => text.replaceAll("\t", "    ").replaceAll("\r\n", "\n");
 const lacksSchema = ({ text, namesSchema }) => text !== null && !namesSchema;
 
 function schemaBadge(content) {
@@ -233,7 +252,7 @@ function recordItem(topic, record, pattern) {
 // A large record has arrived with the beginnings of its texts only.
 async function wholeRecord(topic, record) {
   if (record.json) return record;
-  for await (const { records: rows } of streamJson("records", { name: topic, partition: record.partition, offset: record.offset, single: true })) {
+  for await (const { records: rows } of streamJson("records", { name: topic, partition: record.partition, offset: record.offset, single: true, ...headerNames() })) {
     if (rows?.[0]?.offset === record.offset) return rows[0];
   }
   throw new Error("The record has been deleted.");
@@ -244,9 +263,9 @@ function recordDetails(topic, record, pattern) {
   const withWhole = (use) => () => wholeRecord(topic, record).then(use, (error) => root.append(el("p", { class: "trouble" }, error.message)));
   const encoding = ({ as, schema }) => (as === "base64" ? " (not UTF-8)" : schema ? ` (${Object.values(schema).join(" ")})` : "");
   const part = (title, content, mark) =>
-    content.text !== null && [el("h3", {}, title, encoding(content), " ", mark), el("pre", { tabindex: 0 }, highlighted(indentJson(textOf(content)), pattern))];
-  const header = (row) => el("div", {}, el("b", {}, highlighted(row.name, pattern)), ": ", highlighted(textOf(row) ?? "null", pattern));
-  const letter = { topic, partition: record.partition, offset: record.offset };
+    content.text !== null && [el("h3", {}, title, encoding(content), " ", mark), el("pre", { tabindex: 0 }, highlighted(withIndents(indentJson(textOf(content))), pattern))];
+  const header = (row) => el("div", {}, el("b", {}, highlighted(row.name, pattern)), ": ", highlighted(withIndents(textOf(row) ?? "null"), pattern));
+  const letter = { topic, partition: record.partition, offset: record.offset, ...headerNames() };
   show(
     root,
     part("Key", record.key),
@@ -263,7 +282,7 @@ function recordDetails(topic, record, pattern) {
       button("Edit and produce", withWhole((whole) => openSend(topic, whole))),
       record.letter && [
         button(`Replay to ${record.letter.origin}`, () => openReplay(letter)),
-        button(`Repair and produce to ${record.letter.origin}`, withWhole(openRepair)),
+        button(`Repair and produce to ${record.letter.origin}`, withWhole((whole) => openRepair(topic, whole))),
       ],
     ),
   );

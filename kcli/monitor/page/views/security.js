@@ -19,15 +19,19 @@ const newUser = () => ({
   inputs: [{ name: "user", title: "Name" }, PASSWORD, MECHANISM],
 });
 
-const userButtons = ({ user, mechanism }) => [
-  rowButton("Change password", `of ${user}`, () =>
-    openChange({ title: "Change password", about: PASSWORD_NOTE, fields: { form: "set-password", user }, inputs: [PASSWORD, { ...MECHANISM, value: mechanism }] })),
-  rowButton("Delete", `the user ${user}`, () =>
-    openChange({ title: "Delete user", about: "Its ACLs and quotas stay.", fields: { form: "delete-password", user, mechanism }, danger: true })),
-];
+// Both buttons apply to all passwords of the user, whichever row they are in.
+function userButtons({ user, mechanisms }) {
+  const both = mechanisms.includes(",") ? [[mechanisms, "both"]] : [];
+  const inputs = [PASSWORD, { ...MECHANISM, choices: [...both, ...MECHANISM.choices], value: mechanisms }];
+  return [
+    rowButton("Change password", `of ${user}`, () => openChange({ title: "Change password", about: PASSWORD_NOTE, fields: { form: "set-password", user, mechanisms }, inputs })),
+    rowButton("Delete", `the user ${user}`, () =>
+      openChange({ title: "Delete user", about: "Its ACLs and quotas stay.", fields: { form: "delete-password", user, mechanisms }, danger: true })),
+  ];
+}
 
 const USER_COLUMNS = [
-  { title: "User", field: "user", cell: ({ user }) => el("a", { href: addressOf("security", { "acls.find": `User:${user}` }), title: "Its ACLs" }, user) },
+  { title: "User", field: "user", cell: ({ user }) => el("a", { href: addressOf("security", { "acls.user": user }), title: "Its ACLs" }, user) },
   { title: "Mechanism", field: "mechanism" },
   numberColumn("Iterations", "iterations", formatCount, { wide: true }),
   actionColumn(userButtons),
@@ -132,7 +136,7 @@ function accessForm(operations) {
 
 export function security(root) {
   const question = el("div", { class: "question" }, note("Loading …"));
-  const acls = aclTable();
+  const acls = aclTable({ user: parameter("acls.user") });
   const table = (title, id, columns, empty, action) => new Table(title, columns, { id, empty, pageSize: 10, actions: [action], stacked: true });
   const users = table("Users", "users", USER_COLUMNS, "No user has a SCRAM password.", changeButton("Add user", newUser));
   const quotas = table("Quotas", "quotas", QUOTA_COLUMNS, "There are no quotas.", changeButton("Add quota", newQuota));

@@ -5,12 +5,14 @@ import { formFields } from "../shared/form.js";
 import { countOf } from "../shared/format.js";
 import { streamJson } from "../shared/requests.js";
 import { Table } from "../shared/table.js";
+import { TIME_ZONE } from "../shared/times.js";
 import { button, heading, note, terminalLines } from "../shared/widgets.js";
 
 const EXAMPLE = "SELECT value.status, count(*) FROM orders WHERE timestamp > now() - INTERVAL 1 HOUR GROUP BY 1";
 const HELP =
   "Each topic is a table with the columns partition, offset, timestamp, key, value and headers. The cluster is in kcli.topics, " +
-  "kcli.partitions, kcli.groups, kcli.lag, kcli.brokers, kcli.configs and kcli.acls. Ctrl-Enter runs the query.";
+  "kcli.partitions, kcli.groups, kcli.lag, kcli.brokers, kcli.configs and kcli.acls. " +
+  `Times are read and shown in your time zone, ${TIME_ZONE}. Ctrl-Enter runs the query.`;
 const NUMBER = /^-?\d+(\.\d+)?(e[-+]?\d+)?$/;
 
 // Cells are shown as the text that kcli prints, and sorted as numbers if they all are.
@@ -40,7 +42,7 @@ export function sql(root) {
     const answer = { line: null, results: [], notices: [] };
     stop.hidden = false;
     show(status, "Running …");
-    const error = await collect(answer, form.values(), own.signal).catch((failure) => failure);
+    const error = await collect(answer, { ...form.values(), timeZone: TIME_ZONE }, own.signal).catch((failure) => failure);
     if (own !== controller) return;
     stop.hidden = true;
     const isStopped = error?.name === "AbortError";

@@ -7,6 +7,7 @@ from kcli.client.connection import target
 from kcli.monitor.command_process import CommandProcess
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.forms.command import FormCommand
+from kcli.monitor.forms.targets import Target
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from tests.support.servers.broker import Broker, kcli
@@ -31,7 +32,9 @@ def test_monitor_blocks_changes_and_resets_when_the_cluster_id_changes(tmp_path)
             )
 
             with tempfile.TemporaryFile() as receipts:
-                command = CommandProcess(FormCommand(("topics", "create", "new")), cluster, receipts)
+                command = CommandProcess(
+                    FormCommand(("topics", "create", "new"), Target("the cluster")), cluster, receipts
+                )
                 assert command.wait(60) == 1
             assert changed in " ".join(command.screen[0].split())
 

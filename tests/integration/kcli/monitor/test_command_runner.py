@@ -8,17 +8,18 @@ from kcli.monitor.audit_log import AuditedCommand, AuditLog
 from kcli.monitor.command_process import visible_text
 from kcli.monitor.command_runner import MAX_RUNNING, Change, CommandRunner
 from kcli.monitor.forms.command import FormCommand
+from kcli.monitor.forms.targets import Target
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from tests.support.fake_brokers.scripted import SILENCE, ScriptedBroker
 from tests.support.waiting import until
 
-HELP = FormCommand(("topics", "--help"), question="Run it?")
+HELP = FormCommand(("topics", "--help"), Target("the cluster"), question="Run it?")
 CLUSTER = MonitoredCluster("x", Connection((("localhost", 1),), {}), ("--context", "x"), connect)
 
 
-def start(runner: CommandRunner, number: int = 0) -> Change:
+def start(runner: CommandRunner, number: int = 0, command: FormCommand = HELP) -> Change:
     audited = AuditedCommand(str(number), "ann", "127.0.0.1", "cluster", "kcli topics --help")
-    change = runner.start(HELP, audited, CLUSTER)
+    change = runner.start(command, audited, CLUSTER)
     until(lambda: change.status.question == "Run it?", 60, "the question")
     return change
 
@@ -76,9 +77,52 @@ def test_stop_interrupts_a_running_command(tmp_path: Path) -> None:
     with ScriptedBroker({"Metadata": SILENCE}) as broker:
         cluster = MonitoredCluster("x", Connection((broker.address,), {}), (), connect)
         audited = AuditedCommand("1", "ann", "127.0.0.1", "cluster", "kcli topics --list")
-        change = CommandRunner(log, list).start(FormCommand(("topics", "--list")), audited, cluster)
+        change = CommandRunner(log, list).start(
+            FormCommand(("topics", "--list"), Target("the cluster")), audited, cluster
+        )
         until(lambda: broker.requests, 60, "the command's first request")
         change.stop()
         change.thread.join(60)
     assert (change.status.state, change.exit_code) == ("stopped", 130)
     assert [entry["event"] for entry in log.commands("cluster")] == ["stopped"]
+
+
+def test_the_audit_log_of_2_0_0_has_no_targets(tmp_path: Path) -> None:
+    log = AuditLog(str(tmp_path))
+    log.add(AuditedCommand("2", "bob", "", "cluster", "kcli b", "topic b"), "started")
+    with open(log.path, "a") as file:
+        file.write(
+            '{"time":"2026-01-31T12:00:00.000Z","event":"done","id":"1","user":"ann","address":"10.0.0.7",'
+            '"cluster":"cluster","command":"kcli a","undo":null}\n'
+        )
+    assert [entry["target"] for entry in log.commands("cluster")] == ["", "topic b"]
+
+
+def test_steps_run_until_one_fails_and_keep_their_output(tmp_path: Path) -> None:
+    command = HELP._replace(later_steps=(("topics", "--nonsense"), ("acls", "--help")), if_failed="Something remains.")
+    change = start(CommandRunner(AuditLog(str(tmp_path)), list), command=command)
+    assert reply_to_prompt(change, yes=True) == "failed"
+    output = change.status.output
+    assert (output[:18], output.endswith("\nSomething remains.\n")) == ("Usage: kcli topics", True)
+    assert "Usage: kcli acls" not in output
+
+
+def test_a_command_that_ends_without_its_prompt_has_changed_nothing(tmp_path: Path) -> None:
+    log = AuditLog(str(tmp_path))
+    audited = AuditedCommand("1", "ann", "127.0.0.1", "cluster", "kcli topics --help")
+    change = CommandRunner(log, list).start(HELP._replace(question=None), audited, CLUSTER)
+    change.thread.join(60)
+    assert change.status.state == "unneeded"
+    assert [(entry["event"], entry["changed"]) for entry in log.commands("cluster")] == [("done", False)]
+
+
+def test_a_command_that_outlasts_the_shutdown_is_killed_with_an_unknown_result(tmp_path: Path) -> None:
+    log = AuditLog(str(tmp_path))
+    runner = CommandRunner(log, list)
+    with ScriptedBroker({"Metadata": SILENCE}) as broker:
+        cluster = MonitoredCluster("x", Connection((broker.address,), {}), (), connect)
+        audited = AuditedCommand("1", "ann", "127.0.0.1", "cluster", "kcli topics --list")
+        runner.start(FormCommand(("topics", "--list"), Target("the cluster")), audited, cluster)
+        until(lambda: broker.requests, 60, "the command's first request")
+        runner.stop(timeout_s=0)
+    assert [entry["event"] for entry in log.commands("cluster")] == ["unknown"]

@@ -8,6 +8,7 @@ from kcli.client.admin import connect
 from kcli.client.connection import contexts, target
 from kcli.monitor.command_process import CommandProcess
 from kcli.monitor.forms.command import FormCommand
+from kcli.monitor.forms.targets import Target
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from tests.support.servers.broker import Broker
 
@@ -20,7 +21,9 @@ def test_throttle_of_another_context_with_the_same_address_does_not_apply(tmp_pa
         connection = target.connection(None, None, context=context)
         cluster = MonitoredCluster(context, connection, ("--context", context), connect)
         with tempfile.TemporaryFile() as receipts:
-            command = CommandProcess(FormCommand(("reassign", "balance", "--execute")), cluster, receipts)
+            command = CommandProcess(
+                FormCommand(("reassign", "balance", "--execute"), Target("the cluster")), cluster, receipts
+            )
             return command.wait(60), command.screen[0]
 
     with Broker(tmp_path / "broker") as broker:

@@ -41,6 +41,10 @@ EXAMPLES = {
     "set-password user=ann mechanism=SCRAM-SHA-256 password=sesame": "configs --alter --user ann "
     "--add-config SCRAM-SHA-256=[password=@./secret.txt]",
     "delete-password user=ann mechanism=SCRAM-SHA-256": "configs --alter --user ann --delete-config SCRAM-SHA-256",
+    "add-user user=User:ann mechanism=SCRAM-SHA-256": "configs --alter --user ann "
+    "--add-config SCRAM-SHA-256=[password=@./secret.txt]",
+    "add-quota user=User:ann setting=request_percentage value=50%": "configs --alter --user ann "
+    "--add-config request_percentage=50",
     "add-acl principal=ann may=produce name=a prefixed=yes": "acls --add --allow-principal User:ann --topic a "
     "--producer --resource-pattern-type prefixed",
     "remove-acl principal=User:* may=DENY kind=CLUSTER operations=ALTER_CONFIGS host=*": "acls --remove "

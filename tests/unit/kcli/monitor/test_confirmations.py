@@ -1,19 +1,23 @@
 """The target of each form changes between its preview and its confirmation."""
 
+import re
 import socket
 
 import pytest
 
 from kcli.changes import journal
 from kcli.client.connection import Connection, contexts
+from kcli.doctor.model import CRITICAL, Finding
 from kcli.errors import BrokerError, UsageError
 from kcli.monitor import command_runner
 from kcli.monitor.audit_log import AuditLog
-from kcli.monitor.command_requests import Editor
+from kcli.monitor.command_requests import OWN_USER, Editor
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.endpoints import Endpoints
+from kcli.monitor.forms import FIX, FORM_NAMES
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
+from kcli.monitor.state import DoctorResult
 from kcli.text import shell_commands
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script
@@ -21,16 +25,68 @@ from tests.support.waiting import until
 from tests.unit.kcli.monitor.form_examples import EXAMPLES, fields_of
 
 ANN = Editor("ann", "127.0.0.1")
-FORMS = {fields["form"]: fields | {"password": "sesame"} for fields in map(fields_of, EXAMPLES)}
-FORMS["set-password"]["user"] = "bob"
-TOPIC_FORMS = sorted({fields["form"] for fields in map(fields_of, EXAMPLES) if "topic" in fields} - {"create-topic"})
+FIX_LINE = "kcli configs --alter --entity-type topics --entity-name a --add-config min.insync.replicas=1"
+EXAMPLE_FIELDS = {fields["form"]: fields for fields in map(fields_of, EXAMPLES)} | {
+    FIX: {"form": FIX, "line": FIX_LINE},
+    "undo": {"form": "undo", "journal": "configs"},
+    "reset": fields_of("reset group=g to=end topic=a"),
+    "broker-setting": fields_of("broker-setting broker=1 scope=cluster setting=num.io.threads value=4"),
+    "set-replicas": fields_of("set-replicas topic=a replicas=2"),
+    "delete-topic": fields_of("delete-topic topic=a"),
+    "create-topic": fields_of("create-topic topic=c"),
+    "set-password": fields_of("set-password user=bob mechanism=SCRAM-SHA-256"),
+    "delete-password": fields_of("delete-password user=bob mechanism=SCRAM-SHA-256"),
+}
+FORMS = {name: EXAMPLE_FIELDS[name] | {"password": "sesame"} for name in FORM_NAMES}
+# The name of each form's target, and what somebody else does to it after the preview. Without the latter, that needs
+# real brokers: see tests/browser/test_stale_plans.py and test_stale_previews.py.
+RECREATE = "recreate a"
+TARGETS = {
+    "create-topic": ("topic c", "topic c 1:1:1"),
+    **dict.fromkeys(
+        ("delete-topic", "add-partitions", "empty-topic", "send", "send-again", "set-replicas"), ("topic a", RECREATE)
+    ),
+    "topic-setting": ("b of topic a", RECREATE),
+    "broker-setting": ("num.io.threads of all brokers", "kcli configs --alter --broker-defaults --add-config num.io.threads=5"),
+    "log-level": ("root of broker 1", None),
+    "copy-settings": ("the configs of topic b", "recreate b"),
+    "reset": ("the offsets of group g", RECREATE),
+    "delete-group": ("group g", "group g Classic consumer Empty\ncommit g a 0 1"),
+    "add-user": ("user ann", "kcli configs --alter --user ann --add-config SCRAM-SHA-512=[password=own]"),
+    **dict.fromkeys(
+        ("set-password", "delete-password"),
+        ("user bob", "kcli configs --alter --user bob --add-config SCRAM-SHA-512=[password=own]"),
+    ),
+    "add-acl": ("the ACLs of User:ann", None),
+    "remove-acl": ("the ACLs of User:*", None),
+    "add-quota": (
+        "request_percentage of user ann",
+        "kcli configs --alter --user ann --add-config request_percentage=7",
+    ),
+    "quota": (
+        "producer_byte_rate of the default user, client-id c",
+        "kcli configs --alter --user-defaults --client c --add-config producer_byte_rate=7",
+    ),
+    "create-token": ("a new token of User:ann", None),
+    **dict.fromkeys(("renew-token", "expire-token"), ("token t", None)),
+    "drain": ("the replicas on brokers 3, 4", None),
+    "balance": ("the replicas of all topics", None),
+    "stop-moves": ("all reassignments in progress", None),
+    "feature": ("the feature a", None),
+    "undo": ("the last change: alter topic a: min.insync.replicas not set -> 2", None),
+    "replay": ("the original topics of the records in a", RECREATE),
+    FIX: ("min.insync.replicas of topic a", "set a min.insync.replicas=3"),
+}
+TOPIC_FORMS = [form for form, (_, change) in TARGETS.items() if change == RECREATE]
 
 
 @pytest.fixture
 def script(tmp_path, monkeypatch):
     monkeypatch.setenv("XDG_CONFIG_HOME", str(tmp_path))
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     script = Script(tmp_path)
     script("broker 1\ntopic a 1:1:1\ntopic b 1:1:1")
+    script("kcli configs --alter --topic a --add-config min.insync.replicas=2")
     script.world.passwords["bob"] = {"SCRAM-SHA-256": 4096}
     return script
 
@@ -50,7 +106,10 @@ def cluster(script, port):
 
 @pytest.fixture
 def doctor_loop(cluster):
-    return DoctorLoop(cluster.take_snapshot)
+    doctor_loop = DoctorLoop(cluster.take_snapshot)
+    finding = Finding("replication", CRITICAL, "", commands=(tuple(FIX_LINE.split()[1:]),), fixable=True)
+    doctor_loop.result = DoctorResult(0, (finding,))
+    return doctor_loop
 
 
 @pytest.fixture
@@ -83,17 +142,44 @@ def test_a_context_is_marked_after_the_preview(commands, port, form, level):
     assert f"The cluster of context 'prod' is {level}" in refusal(commands, change)
 
 
-@pytest.mark.parametrize("level", ["read-only", "protected"])
-def test_a_context_is_marked_after_the_preview_of_a_fix(commands, script, doctor_loop, port, level):
-    script("broker 2\ntopic c 2:12:12")
+@pytest.mark.parametrize("form", FORM_NAMES)
+def test_every_form_names_its_target_and_rejects_another(commands, script, form):
+    name, other_change = TARGETS[form]
+    change = preview(commands, FORMS[form])
+    assert commands.status({"id": change.audited.id}, ANN)["target"] == name
+    if other_change is None:
+        change.stop()
+        change.thread.join(60)
+        return
+    if (topic := other_change.removeprefix("recreate ")) in script.world.topics:
+        script.world.topics[topic] = script.world.topics[topic]._replace(id="AAAAAAAAAAAAAAAAAAABAg")
+    else:
+        script(other_change)
+    assert re.search("after the preview|already exists|Somebody else has added", refusal(commands, change))
+
+
+def test_the_fix_of_a_finding_of_the_doctor_has_its_config_as_its_target(commands, doctor_loop, script):
+    script("broker 2 3\ntopic c 1:123:123\nset c min.insync.replicas=3")
     doctor_loop.run_once()
-    (words,) = [words for finding in doctor_loop.result.findings if finding.fixable for words in finding.commands]
-    change = preview(commands, {"form": "fix", "line": shell_commands.line(words, ())})
-    contexts.save(contexts.Contexts(None, {"prod": {"bootstrap-server": f"127.0.0.1:{port}", "protection": level}}))
-    assert f"The cluster of context 'prod' is {level}" in refusal(commands, change)
+    lines = [shell_commands.line(words, ()) for finding in doctor_loop.result.findings for words in finding.commands]
+    line = next(line for line in lines if "--entity-name c" in line)
+    assert commands.command({"form": FIX, "line": line}).target.name == "min.insync.replicas of topic c"
 
 
-@pytest.mark.parametrize(("form", "topic"), [*((form, "a") for form in TOPIC_FORMS), ("copy-settings", "b")])
+@pytest.mark.parametrize(
+    ("user", "mechanism", "is_warned"),
+    [("bob", "SCRAM-SHA-256", True), ("bob", "PLAIN", False), ("ann", "SCRAM-SHA-256", False)],
+)
+def test_a_change_of_the_monitors_own_user_gets_a_warning(commands, cluster, user, mechanism, is_warned):
+    module = "plain.PlainLoginModule" if mechanism == "PLAIN" else "scram.ScramLoginModule"
+    jaas = f'org.apache.kafka.common.security.{module} required username="{user}" password="x";'
+    cluster.connection.configs.update(
+        {"security.protocol": "SASL_SSL", "sasl.mechanism": mechanism, "sasl.jaas.config": jaas}
+    )
+    assert (OWN_USER in commands.command(FORMS["delete-password"]).meaning) == is_warned
+
+
+@pytest.mark.parametrize(("form", "topic"), [*((form, "a") for form in (*TOPIC_FORMS, FIX)), ("copy-settings", "b")])
 def test_a_topic_is_recreated_after_the_preview(commands, script, form, topic):
     change = preview(commands, FORMS[form] | {"topic": "a"})
     script.world.topics[topic] = script.world.topics[topic]._replace(id="AAAAAAAAAAAAAAAAAAABAg")
@@ -148,7 +234,6 @@ def test_no_undo_is_offered_for_an_entry_that_has_only_deleted_a_password(script
             script(line)
             return command_runner._undo_form(receipts)
 
-    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     assert undo_after("kcli configs --alter --user ann --add-config SCRAM-SHA-512=[password=a]")["journal"] == "configs"
     assert undo_after("kcli configs undo") is None
 

@@ -6,8 +6,10 @@ import pytest
 
 from kcli.doctor.model import WARNING, Finding
 from kcli.errors import UsageError
-from kcli.monitor.forms import FORMS, fix_command, form_command
+from kcli.monitor.forms import FIX, FORM_NAMES, form_command
 from kcli.monitor.forms.command import milliseconds
+from kcli.monitor.forms.fixes import fix_command
+from kcli.text import shell_commands
 from tests.unit.kcli.monitor.form_examples import EXAMPLES, fields_of
 
 CLUSTER_OPTIONS = ("--context", "x")
@@ -25,7 +27,8 @@ def test_form_becomes_a_command_that_prompts_before_any_change(example: str) -> 
 
 
 def test_every_form_has_an_example() -> None:
-    assert {example.split()[0] for example in EXAMPLES} == FORMS.keys()
+    """The Fix form needs a finding, so its examples are in test_confirmations.py."""
+    assert {example.split()[0] for example in EXAMPLES} == {*FORM_NAMES} - {FIX}
 
 
 @pytest.mark.parametrize(
@@ -37,6 +40,8 @@ def test_every_form_has_an_example() -> None:
         *("topic-setting topic=a setting=b value=],c=[d", "topic-setting topic=a setting=b=c,d value=e"),
         *("topic-setting topic=a setting=retention.ms value=soon", "send topic=a value={ valueAs=schema"),
         "add-acl principal=ann may=ALLOW kind=TOPIC name=a",
+        *("add-user user=User: mechanism=SCRAM-SHA-256", "add-quota user=User:* setting=request_percentage value=5"),
+        *("add-user user=ann mechanism=PLAIN", "feature feature=a level=1 current=1"),
         *("balance throttle=0", "balance throttle=-5", "reset group=g to=time time=noonish"),
         *("send topic=a value=1 valueAs=schema valueSchema=a.avsc", "replay topic=a offset=96"),
         *("empty-topic topic=a which=old before=500", "reset group=g to=time time=1798283000"),
@@ -151,3 +156,50 @@ def test_unedited_parts_of_a_record_keep_their_bytes_and_their_schema_header():
 def test_a_header_keeps_control_characters_that_count_as_whitespace():
     command = form_command({"form": "send", "topic": "a", "headers": "a = \0\0\0\x1c \r\nb=\0\0\x0c\1"})
     assert [header["value"] for header in json.loads(command.stdin)["headers"]] == ["\0\0\0\x1c", "\0\0\x0c\1"]
+
+
+@pytest.mark.parametrize(
+    ("example", "changes"),
+    [
+        ("set-password mechanisms=SCRAM-SHA-512 mechanism=SCRAM-SHA-256", ["add 256", "delete 512"]),
+        ("set-password mechanisms=BOTH mechanism=BOTH", ["add 256", "add 512"]),
+        ("delete-password mechanisms=BOTH", ["delete 256", "delete 512"]),
+    ],
+)
+def test_a_change_leaves_one_password_and_a_deletion_none(example, changes):
+    command = form_command(fields_of(f"{example} user=ann".replace("BOTH", "SCRAM-SHA-256,SCRAM-SHA-512")))
+    assert [f"{option[2:-7]} {value[10:13]}" for *_, option, value in command.steps] == changes
+    assert command.line(()).count(" && kcli configs ") == 1
+
+
+@pytest.mark.parametrize(
+    ("example", "is_tombstone"),
+    [
+        ("send key=k valueAs=null", True),
+        ("""send kept=key,value 'record={"key":"k","value":null}'""", True),
+        ("""send-again 'record={"key":"k","value":null}'""", True),
+        ("send key=k valueAs=text", False),
+        ("send key=k value=AP8= valueAs=base64", False),
+    ],
+)
+def test_a_record_without_a_value_gets_a_question_about_the_deletion(example, is_tombstone):
+    assert ("it deletes its key" in form_command(fields_of(f"{example} topic=a")).question) == is_tombstone
+
+
+def test_an_edited_text_gets_its_crlf_line_ends_back():
+    command = form_command({"form": "send", "topic": "a", "value": "two\nlines", "valueAs": "crlf"})
+    assert json.loads(command.stdin)["value"] == "two\r\nlines"
+
+
+@pytest.mark.parametrize(
+    ("words", "name", "topics"),
+    [
+        (ELECT, "the whole cluster", ()),
+        (("transactions", "abort", "--topic", "a.b", "--partition", "0"), "topic a.b", ("a.b",)),
+        (("reassign", "set-rf", "--topic", r"a\.b|c", "3"), "topics a.b, c", ("a.b", "c")),
+    ],
+)
+def test_a_fix_has_the_topics_of_its_command_as_its_target(words, name, topics):
+    finding = Finding("check", WARNING, "", commands=(words,), fixable=True)
+    target = fix_command([finding], shell_commands.line(words, ()), ()).target
+    assert (target.name, target.topics) == (name, topics)

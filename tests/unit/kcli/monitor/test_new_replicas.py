@@ -9,7 +9,7 @@ from tests.unit.kcli.monitor.polls import poll
 
 AT_REST = "topic t 1:12:12"
 MOVING = "topic t 1:132:12\nmove t 0 +3 -2"
-RETARGETED = "topic t 1:1423:12\nmove t 0 +4 -23"
+RETARGETED = "topic t 1:1423:12\nmove t 0 +4 -2 -3"
 UNLISTED = "topic t 1:132:12"  # the move has ended after the metadata was read
 DISKS = dict.fromkeys((1, 2, 3, 4), (Disk("/data", 0, None, None, 0, 0),))
 
@@ -25,6 +25,8 @@ def missing_after(polls):
     ("states", "missing"),
     [
         pytest.param([MOVING, RETARGETED, RETARGETED], {}, id="another target"),
+        pytest.param([RETARGETED, RETARGETED], {}, id="another target before the first poll"),
+        pytest.param(["topic t 1:142:1\nmove t 0 +4 -2"], {"t-0": {2}}, id="a failure before the first poll"),
         pytest.param([MOVING, UNLISTED], {}, id="a move ends during a poll"),
         pytest.param([AT_REST, UNLISTED], {}, id="a move is never listed"),
         pytest.param([AT_REST, UNLISTED, RETARGETED], {}, id="a move is listed only with its second target"),

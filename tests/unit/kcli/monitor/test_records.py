@@ -123,7 +123,7 @@ def test_live_search_names_the_partition_that_has_no_leader(cluster: LogCluster)
         ({}, "--offset=-50 --until latest"),
         ({"text": "-a", "since": "-1h"}, "--since=-1h --until latest --grep=-a --ignore-case"),
         ({"key": "k", "committed": "yes"}, "--from-beginning --until latest --key k --isolation-level read_committed"),
-        ({"order": "live", "partition": "1", "header": "a=b"}, "--partition 1 --header a=b"),
+        ({"order": "live", "partition": "1", "header": "a=b"}, "--partition 1 --grep a --grep b --ignore-case"),
     ],
 )
 def test_record_selection_is_translated_to_a_console_consumer_command(fields: dict[str, str], line: str) -> None:
@@ -138,10 +138,28 @@ def test_record_selection_is_translated_to_a_console_consumer_command(fields: di
         ({"partition": "9" * 5000}, "not a whole number"),
         ({"offset": "3"}, "An offset needs a partition"),
         ({"since": "tuesday"}, "tuesday is not a time"),
-        ({"header": "a"}, "expected a name and a value"),
+        ({"header": "a"}, "Enter the header as NAME=VALUE"),
         ({"cursor": "1,2"}, "its cursor is invalid"),
     ],
 )
 def test_invalid_record_selection_is_rejected(cluster: LogCluster, fields: dict[str, str], message: str) -> None:
     with pytest.raises(Failure, match=message):
         page(search(cluster, selection_of({"name": "t", **fields})), fields.get("cursor", ""))
+
+
+@pytest.mark.parametrize(("match_case", "offsets"), [(False, ["0", "1"]), (True, ["1"])])
+def test_a_header_matches_in_any_case_unless_the_case_must_match(cluster, match_case, offsets):
+    batch = OpenBatch(1000)
+    for header in (("source", b"web"), ("Source", b"WEB"), ("source", b"webshop"), ("web", b"source")):
+        batch.add(None, b"", (header,), 1000)
+    cluster.logs["t", 0].append(b"".join(batch.close(0).pieces()))
+    records, _ = page(search(cluster, Selection("t", "oldest", header="Source=WEB", match_case=match_case)))
+    assert [record["offset"] for record in records] == offsets
+
+
+def test_a_search_does_not_continue_in_a_recreated_topic(cluster):
+    fill(cluster, random.Random(0), 170)
+    _, progress = page(search(cluster, Selection("t")))
+    of_another_topic = "1" * 32 + progress["cursor"][32:]
+    with pytest.raises(Failure, match="Topic t has been recreated"):
+        page(search(cluster, Selection("t")), of_another_topic)

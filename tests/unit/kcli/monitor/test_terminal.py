@@ -10,6 +10,7 @@ from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.records.rows import RecordRows
 from kcli.monitor.terminal import details
 from kcli.monitor.terminal.screen import VIEWS, Screen
+from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli_protocol.records.batch import Record
 from tests.support.fake_admin.world import Script
@@ -79,7 +80,7 @@ def test_a_group_is_opened_and_closed(screen: Screen) -> None:
 
 
 def row(key: bytes | None, value: bytes) -> dict:
-    rows = RecordRows("orders", RecordDecoder(lambda: None), (), whole=False)
+    rows = RecordRows("orders", RecordDecoder(lambda: None), (), HeaderReader(), whole=False)
     return rows.row(0, False, Record(7, -1, key, value, [("source", b"\x1b")]))
 
 

@@ -1,0 +1,120 @@
+"""A figure that is old or incomplete gets no healthy state, no trend and no point in a chart."""
+
+import pytest
+
+from kcli.client.connection import Connection
+from kcli.client.model.nodes import Quorum, QuorumReplica
+from kcli.errors import BrokerError
+from kcli.monitor import json_output, samples
+from kcli.monitor.audit_log import AuditLog
+from kcli.monitor.changes import find_changes
+from kcli.monitor.doctor_loop import DoctorLoop
+from kcli.monitor.endpoints import Endpoints
+from kcli.monitor.monitored_cluster import MonitoredCluster
+from kcli.monitor.poll_loop import PollLoop
+from kcli.monitor.samples import Series
+from kcli_protocol.errors import ErrorCode
+from tests.support.fake_admin.world import Script
+from tests.unit.kcli.monitor.polls import poll, state_after
+
+CLUSTER = """broker 1 2
+topic orders 1:1:1 2:2:2
+topic quiet 1:1:1
+log orders 0 0 100 1700000000000 1000
+log orders 1 0 900 1700000000000 1000
+group g Classic consumer Empty
+commit g orders 0 95
+commit g orders 1 0"""
+OFFLINE = CLUSTER.replace("2:2:2", "-:2:2")
+LAG = Series("group", "g", "lag")
+
+
+@pytest.fixture
+def script(tmp_path):
+    script = Script(tmp_path)
+    script(CLUSTER)
+    return script
+
+
+@pytest.fixture
+def endpoints(script, tmp_path):
+    cluster = MonitoredCluster("x", Connection((("host1", 9092),), {}), (), lambda _: script.world)
+    poll_loop = PollLoop(script.world, str(tmp_path), 10, doctor_loop=DoctorLoop(cluster.take_snapshot))
+    poll_loop.run_once()
+    return Endpoints(poll_loop, cluster, AuditLog(str(tmp_path)))
+
+
+def test_an_incomplete_lag_has_no_trend_and_no_sample(tmp_path):
+    assert samples.take_sample(state_after(tmp_path, CLUSTER, CLUSTER))[LAG] == 905
+    state = state_after(tmp_path, CLUSTER, OFFLINE)
+    row = json_output.group_row(state.groups[0], {LAG: 905})
+    assert (row["lag"], row["lagIsAll"], row["trend"]) == (5, False, None)
+    assert LAG not in samples.take_sample(state)
+
+
+@pytest.mark.parametrize(("before", "after"), [(CLUSTER, OFFLINE), (OFFLINE, CLUSTER)])
+def test_a_rate_that_leaves_out_a_partition_has_no_sample(tmp_path, before, after):
+    growing = after.replace("orders 0 0 100", "orders 0 0 200")
+    sample = samples.take_sample(state_after(tmp_path, before, growing))
+    assert [series.name for series in sample if series.measure in ("records in", "bytes in")] == ["quiet"]
+
+
+def test_no_state_is_known_while_the_cluster_does_not_answer(script, endpoints):
+    script("refuse 31 describe_cluster")
+    endpoints.poll_loop.run_once()
+    overview = endpoints.overview({})
+    assert [(broker["alive"], broker["leads"]) for broker in overview["brokers"]] == [(None, None)] * 2
+    assert (overview["totals"]["partitionsOutOfSync"], overview["quorum"]) == (None, None)
+    assert overview["outage"] == "The cluster does not answer, so its state is unknown."
+    assert [group["trend"] for group in overview["worst"]] == [None]
+    assert [row["partitionsOutOfSync"] for row in endpoints.topics({})["rows"]] == [None, None]
+
+
+def test_an_outage_is_one_event_and_so_is_its_end(script, endpoints):
+    for _ in range(2):
+        script("refuse 31 describe_cluster")
+        endpoints.poll_loop.run_once()
+    endpoints.poll_loop.run_once()
+    events = [change["text"] for change in endpoints.overview({})["changes"]]
+    assert sorted(events) == ["The cluster answers again", "The cluster does not answer"]
+
+
+def test_a_lost_quorum_is_an_event_and_so_is_its_return(tmp_path):
+    healthy = poll(tmp_path, CLUSTER)
+    lost = healthy._replace(quorum=None, quorum_unavailable=True)
+    assert [
+        [change.text for change in find_changes(*polls)] for polls in ((healthy, lost), (lost, lost), (lost, healthy))
+    ] == [
+        ["The quorum is lost: no active controller responds"],
+        [],
+        ["The quorum has an active controller again"],
+    ]
+
+
+def test_a_broker_that_lists_its_disks_but_not_its_groups_is_up(tmp_path):
+    healthy = poll(tmp_path, CLUSTER)
+    failed = dict.fromkeys((1, 2), BrokerError(ErrorCode.NETWORK_EXCEPTION))
+    assert healthy._replace(failed=failed, disks={1: ()}).alive == (1,)
+
+
+def test_a_group_has_missed_the_records_that_were_deleted_since_the_last_poll(script, endpoints):
+    script("log orders 1 500 900 1700000000000 1000")
+    details = endpoints.group({"name": "g"})
+    assert (details["lag"], [notice[:30] for notice in details["notices"]]) == (405, ["Group g has missed 500 records"])
+
+
+def test_the_overview_lists_the_largest_lag_first_and_not_the_oldest(script, endpoints):
+    script("log quiet 0 0 3 1600000000000 1000\ngroup old Classic consumer Empty\ncommit old quiet 0 0")
+    endpoints.poll_loop.run_once()
+    assert [group["group"] for group in endpoints.overview({})["worst"]] == ["g", "old"]
+    assert endpoints.groups({"find": "old "})["total"] == 1
+
+
+def test_an_observer_that_has_stopped_fetching_is_late():
+    def node(node_id, caught_up_ms):
+        return QuorumReplica(**dict.fromkeys(QuorumReplica._fields, caught_up_ms) | {"id": node_id})
+
+    now_ms = 1_700_000_000_000
+    nodes = {"voters": (node(1, now_ms),), "observers": (node(2, now_ms), node(3, now_ms - 600_000))}
+    quorum = Quorum(**dict.fromkeys(Quorum._fields, 1) | nodes)
+    assert [row["late"] for row in json_output.quorum(quorum)["nodes"]] == [False, False, True]
