@@ -47,7 +47,10 @@ TARGETS = {
         ("delete-topic", "add-partitions", "empty-topic", "send", "send-again", "set-replicas"), ("topic a", RECREATE)
     ),
     "topic-setting": ("b of topic a", RECREATE),
-    "broker-setting": ("num.io.threads of all brokers", "kcli configs --alter --broker-defaults --add-config num.io.threads=5"),
+    "broker-setting": (
+        "num.io.threads of all brokers",
+        "kcli configs --alter --broker-defaults --add-config num.io.threads=5",
+    ),
     "log-level": ("root of broker 1", None),
     "copy-settings": ("the configs of topic b", "recreate b"),
     "reset": ("the offsets of group g", RECREATE),

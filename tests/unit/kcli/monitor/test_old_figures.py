@@ -4,7 +4,7 @@ import pytest
 
 from kcli.client.connection import Connection
 from kcli.client.model.nodes import Quorum, QuorumReplica
-from kcli.errors import BrokerError
+from kcli.errors import BrokerError, Unreachable
 from kcli.monitor import json_output, samples
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.changes import find_changes
@@ -95,6 +95,17 @@ def test_a_broker_that_lists_its_disks_but_not_its_groups_is_up(tmp_path):
     healthy = poll(tmp_path, CLUSTER)
     failed = dict.fromkeys((1, 2), BrokerError(ErrorCode.NETWORK_EXCEPTION))
     assert healthy._replace(failed=failed, disks={1: ()}).alive == (1,)
+
+
+@pytest.mark.parametrize("call", ["list_groups", "describe_groups", "list_group_offsets"])
+def test_brokers_are_up_although_no_coordinator_responds(script, endpoints, call):
+    def time_out(*_):
+        raise Unreachable("No broker answers")
+
+    setattr(script.world, call, time_out)
+    endpoints.poll_loop.run_once()
+    overview = endpoints.overview({})
+    assert ([broker["alive"] for broker in overview["brokers"]], overview["totals"]["lag"]) == ([True, True], None)
 
 
 def test_a_group_has_missed_the_records_that_were_deleted_since_the_last_poll(script, endpoints):
