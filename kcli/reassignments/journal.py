@@ -75,6 +75,7 @@ def save(entry: RecordedReassignment) -> str | None:
         "limits": entry.limits,
         "stop_requested": entry.stop_requested,
         "claims": claims_document(entry.claims),
+        **({"taken_over": True} if entry.is_taken_over else {}),
     }
     if not entry.id:
         return JOURNAL.write(document)
@@ -83,13 +84,12 @@ def save(entry: RecordedReassignment) -> str | None:
     return entry.id
 
 
-def record_throttle(entry: str, bytes_per_s: int | None, claims: Claims) -> None:
-    JOURNAL.complete(entry, throttle=bytes_per_s, claims=claims_document(claims))
+def record_throttle(entry: str, bytes_per_s: int | None) -> None:
+    JOURNAL.complete(entry, throttle=bytes_per_s)
 
 
-def record_claims(entry: str, claims: Claims, revision: object = None) -> object:
-    """Return the entry's new revision if nothing else has changed since `revision`; otherwise None."""
-    return JOURNAL.complete_revision(entry, revision, {"claims": claims_document(claims)})
+def record_claims(entry: str, claims: Claims) -> None:
+    JOURNAL.complete(entry, claims=claims_document(claims))
 
 
 def record_end(entry: str, broker: int) -> None:
@@ -212,6 +212,7 @@ def _read(entry: str, document: Document) -> RecordedReassignment:
         limits=document.get("limits", {}),
         stop_requested=document.get("stop_requested", False),
         claims=claims,
+        is_taken_over=bool(document.get("taken_over")),
         demoted=tuple(document.get("demoted", ())),
         ended=tuple(document.get("ended", ())),
     )

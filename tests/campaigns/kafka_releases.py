@@ -2,6 +2,8 @@
 
 On each release, kcli applies a plan while the receiving broker restarts, drains that broker, and rolls the drain back.
 The throttle is measured on the brokers' segment files, so the result depends on nothing that kcli reports.
+Kafka does not promise to keep the leading zeros that mark a throttle as kcli's, so each release must store them, and a
+marked throttle of the leader alone, and of the follower alone, must hold a copy back.
 It also lowers a replication factor and cancels a move just after a broker has crashed, and cancels or redirects a move
 whose original replica lags (`unfenced_broker`).
 On the KRaft releases, it then plays the maintenance guides (`maintenance_guides`), and on the newest one the table of
@@ -25,8 +27,9 @@ from pathlib import Path
 from time import monotonic
 from typing import NamedTuple, Self
 
-from kcli.client.model import ConfigResource
+from kcli.client.model import ConfigChange, ConfigResource
 from kcli.printing import print_result
+from kcli.reassignments.throttles.throttle_configs import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
 from kcli.text.units import format_size
 from tests.campaigns import maintenance_guides
 from tests.campaigns.bad_links.releases import check_links
@@ -47,6 +50,7 @@ RECORDS = 500
 RECORD_BYTES = 10_000
 TOTAL_BYTES = len(FIRST_REPLICAS) * RECORDS * RECORD_BYTES
 THROTTLE = 400_000
+PERMANENT_RATE = "77000000"
 # A broker enforces the mean rate over its quota window, and checks it only before a fetch. So it may be ahead of the
 # throttle by one window, and one fetch of each partition. Both are smaller here than by default, to measure closely.
 QUOTA_WINDOW_S = 3
@@ -122,23 +126,7 @@ class Campaign:
         self._directory = directory
 
     def run(self) -> None:
-        assignment = ",".join(":".join(map(str, replicas)) for replicas in FIRST_REPLICAS)
-        with self._start("topics", "--create", "--topic", TOPIC, "--replica-assignment", assignment) as command:
-            _expect_success(command)
-        self._cluster.wait_until_in_sync()
-        values = [os.urandom(RECORD_BYTES) for _ in range(RECORDS)]
-        for partition in range(len(FIRST_REPLICAS)):
-            # A broker returns whole batches, so a larger batch would exceed replica.fetch.max.bytes.
-            sent = produce(
-                self._cluster.bootstrap, TOPIC, values, partition=partition, config={"batch.size": FETCH_BYTES}
-            )
-            assert not sent.errors, {*sent.errors.values()}
-
-        plan = [
-            {"topic": TOPIC, "partition": index, "replicas": replicas}
-            for index, replicas in enumerate(PLANNED_REPLICAS)
-        ]
-        (self._directory / "plan.json").write_text(json.dumps({"version": 1, "partitions": plan}))
+        values = self._prepare(FIRST_REPLICAS, PLANNED_REPLICAS)
         self._reassign("apply", "plan.json", "--throttle", str(THROTTLE), restarts_receiver=True)
         self._expect(lambda: self._replicas() == PLANNED_REPLICAS, "the replicas of the plan")
 
@@ -152,6 +140,60 @@ class Campaign:
 
         for partition in range(len(FIRST_REPLICAS)):
             assert [record.value for record in consume(self._cluster.bootstrap, TOPIC, partition=partition)] == values
+
+    def check_marks(self) -> None:
+        self._prepare([(0,)] * len(FIRST_REPLICAS), [(0, 1)] * len(FIRST_REPLICAS))
+        self._run("configs", "alter", "--broker", "1", "--add-config", f"{FOLLOWER_RATE}={PERMANENT_RATE}", "--yes")
+        permanent = {("1", FOLLOWER_RATE): PERMANENT_RATE}
+        self._expect(lambda: self._throttle_configs() == permanent, "the permanent rate")
+        self._hold_back_without(LEADER_RATE, replaces_follower_rate=True)
+        self._expect(lambda: self._throttle_configs() == permanent, "only the permanent rate to be left")
+        self._run("reassign", "unthrottle")
+        self._expect(lambda: not self._throttle_configs(), "all throttles to be cleared")
+        self._hold_back_without(FOLLOWER_RATE, replaces_follower_rate=False)
+        self._expect(lambda: not self._throttle_configs(), "all throttles to be cleared")
+
+    def _hold_back_without(self, rate: str, *, replaces_follower_rate: bool) -> None:
+        """Execute the plan, delete one of its two rates, measure the copy, and cancel it."""
+        expected = {(broker, name): f"0{THROTTLE}" for broker in "01" for name in (LEADER_RATE, FOLLOWER_RATE)}
+        if replaces_follower_rate:
+            expected["1", FOLLOWER_RATE] = f"00{THROTTLE}"
+        for name, broker in ((LEADERS, 0), (FOLLOWERS, 1)):
+            expected[TOPIC, name] = ",".join(f"0{index}:{broker}" for index in range(len(FIRST_REPLICAS)))
+        self._run("reassign", "execute", "plan.json", "--throttle", str(THROTTLE))
+        self._expect(lambda: self._throttle_configs() == expected, "the throttles with their marks")
+        with self._cluster.admin() as admin:
+            deletion = [ConfigChange(rate, None, "delete")]
+            errors = admin.incremental_alter_configs({ConfigResource("broker", broker): deletion for broker in "01"})
+        assert not any(errors.values()), errors
+        self._expect(lambda: all(name != rate for _, name in self._throttle_configs()), f"{rate} to be deleted")
+        with CopyMeter(self._cluster) as meter:
+            until(lambda: meter.received[1] > 2 * MAX_BURST_BYTES, COMMAND_S, "a part of the copy", SAMPLE_S)
+        burst = meter.largest_burst()
+        print_result(f"{self._cluster.version} without {rate}: at most {format_size(round(burst))} ahead of the mark")
+        assert burst <= MAX_BURST_BYTES, f"the throttle allows a burst of only {format_size(MAX_BURST_BYTES)}"
+        self._run("reassign", "cancel", "plan.json")
+        self._expect(lambda: {*self._replicas()} == {(0,)}, "the replicas from before the plan")
+
+    def _prepare(self, first: list[tuple[int, ...]], planned: list[tuple[int, ...]]) -> list[bytes]:
+        """Create the topic, fill it, and write the plan. Return the values of each partition."""
+        assignment = ",".join(":".join(map(str, replicas)) for replicas in first)
+        self._run("topics", "--create", "--topic", TOPIC, "--replica-assignment", assignment)
+        self._cluster.wait_until_in_sync()
+        values = [os.urandom(RECORD_BYTES) for _ in range(RECORDS)]
+        for partition in range(len(first)):
+            # A broker returns whole batches, so a larger batch would exceed replica.fetch.max.bytes.
+            sent = produce(
+                self._cluster.bootstrap, TOPIC, values, partition=partition, config={"batch.size": FETCH_BYTES}
+            )
+            assert not sent.errors, {*sent.errors.values()}
+        plan = [{"topic": TOPIC, "partition": index, "replicas": replicas} for index, replicas in enumerate(planned)]
+        (self._directory / "plan.json").write_text(json.dumps({"version": 1, "partitions": plan}))
+        return values
+
+    def _run(self, *arguments: str) -> None:
+        with self._start(*arguments) as command:
+            _expect_success(command)
 
     def _reassign(self, *arguments: str, restarts_receiver: bool = False) -> None:
         with CopyMeter(self._cluster) as meter, self._start("reassign", *arguments, "--yes") as command:
@@ -206,16 +248,17 @@ class Campaign:
         with self._cluster.admin() as admin:
             return [partition.leader for partition in admin.describe_topics([TOPIC])[0].partitions]
 
-    def _throttle_configs(self) -> list[str]:
+    def _throttle_configs(self) -> dict[tuple[str, str], str | None]:
+        """Return the throttles by broker or topic, and by name. A synonym has a value as it is stored."""
         brokers = [ConfigResource("broker", str(broker.node_id)) for broker in self._cluster.brokers]
         with self._cluster.admin() as admin:
-            configs_by_resource = admin.describe_configs([ConfigResource("topic", TOPIC), *brokers])
-        return [
-            config.name
-            for configs in configs_by_resource.values()
+            configs_by_resource = admin.describe_configs([ConfigResource("topic", TOPIC), *brokers], synonyms=True)
+        return {
+            (resource.name, config.name): config.synonyms[0].value if config.synonyms else config.value
+            for resource, configs in configs_by_resource.items()
             for config in configs
             if ".throttled." in config.name and config.source.startswith("DYNAMIC")
-        ]
+        }
 
 
 def _expect_success(command: RunningKcli) -> None:
@@ -235,6 +278,12 @@ def check_throttle(version: str, directory: Path) -> None:
         Campaign(cluster, directory).run()
 
 
+def check_marks(version: str, directory: Path) -> None:
+    directory.mkdir()
+    with ReleaseCluster(version, directory, brokers=2, properties=BROKER_CONFIGS) as cluster:
+        Campaign(cluster, directory).check_marks()
+
+
 def check_guides(version: str, directory: Path) -> None:
     if version != ZOOKEEPER_RELEASE:
         play_guides(version, directory.with_name("one-home"), keeps_home=True)
@@ -248,6 +297,7 @@ def check_states(version: str, directory: Path) -> None:
 
 CHECKS = {
     "throttle": check_throttle,
+    "marks": check_marks,
     "fencing": check_unfenced_broker,
     "lagging": check_lagging_original,
     "guides": check_guides,

@@ -180,7 +180,7 @@ def shared(cluster: Moved) -> None:
         with RunningKcli(*line, cwd=cluster.directory, XDG_STATE_HOME=str(cluster.directory / "other")) as other:
             output, code = _output_and_code(other.wait(WAIT_S))
         assert (code, "A lower throttle of 1.0 kB/s stays on brokers 0, 3." in output) == (0, True), output
-        assert f"{FOLLOWER_RATE}=1000 " in cluster.run(*standing[:-1], "3", "--describe")[0]
+        assert f":{FOLLOWER_RATE}=01000" in cluster.run(*standing[:-1], "3", "--describe")[0]
         client.process.kill()
     cluster.nodes[2].stop()
     output, code = cluster.part("rollback", *POLL_INTERVAL)

@@ -104,8 +104,8 @@ class Cluster:
         throttles = self.throttles()
         for index, partition in self.topic.partitions.items():
             for broker in partition.adding_replicas:
-                assert f"{index}:{broker}" in throttles[TOPIC, FOLLOWERS].split(",")
-                assert throttles.get((str(broker), FOLLOWER_RATE), str(THROTTLE)) == str(THROTTLE)
+                assert f"0{index}:{broker}" in throttles[TOPIC, FOLLOWERS].split(",")
+                assert int(throttles.get((str(broker), FOLLOWER_RATE), THROTTLE)) == THROTTLE
 
 
 @pytest.fixture

@@ -26,7 +26,7 @@ from kcli.reassignments.rules.copies import Copy, copy_seconds, throttle_warning
 from kcli.reassignments.rules.disk_order import DiskSpace, disk_spaces, order_by_disks
 from kcli.reassignments.rules.partition_status import replica_sizes
 from kcli.reassignments.runs.apply_options import Task
-from kcli.reassignments.throttles.throttle_claims import ThrottleUse
+from kcli.reassignments.throttles.throttle_use import ThrottleUse
 from kcli.report import Report
 from kcli.text.tables import table_text
 from kcli.text.units import count_of, format_duration, format_size

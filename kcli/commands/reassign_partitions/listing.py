@@ -13,7 +13,7 @@ from kcli.printing import print_message, print_stream
 from kcli.reassignments import render
 from kcli.reassignments.rules.partition_status import replicas_if_cancelled
 from kcli.reassignments.runs.output import ProgressBar
-from kcli.reassignments.throttles.cluster_throttles import warn_of_throttles
+from kcli.reassignments.throttles.releasing import warn_of_throttles
 from kcli.report import Report
 from kcli.text.tables import table_text
 from kcli.topics.plan.internal_topics import internal_last

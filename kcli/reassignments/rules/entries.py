@@ -38,7 +38,9 @@ def rollback_plan(entry: RecordedReassignment) -> ReassignmentPlan:
 
 def undone_by(rollback: RecordedReassignment) -> RecordedReassignment:
     """Rebuild a deleted journal entry from the entry of its rollback, by swapping the old and new assignments."""
-    return rollback._replace(id=rollback.undoes or "", plan=rollback.former, former=rollback.plan, claims={})
+    return rollback._replace(
+        id=rollback.undoes or "", plan=rollback.former, former=rollback.plan, claims={}, is_taken_over=False
+    )
 
 
 def _last_related_entry(entries: Entries, plan: ReassignmentPlan) -> RecordedReassignment | None:
@@ -173,16 +175,14 @@ def _relocating_partitions(
     }
 
 
-def recorded_moves(entry: RecordedReassignment, topic_ids: Mapping[str, str]) -> list[Reassignment]:
-    """Return the changes of replicas in an entry, except those of topics that have been recreated since."""
-    recorded = plan_of(entry)
-    recreated = {topic for topic, topic_id in recorded.topic_ids.items() if topic_ids.get(topic) != topic_id}
-    return [
-        _as_move(target, previous)
+def recorded_targets(entries: Entries) -> set[tuple[TopicPartition, frozenset[int]]]:
+    """Return the partitions that this machine has moved with its own throttle, or none, and their new replicas."""
+    return {
+        (target.topic_partition, frozenset(target.replicas))
+        for entry in entries
+        if entry.topic_ids is not None
         for target in entry.plan
-        if (previous := recorded.former.get(target.topic_partition, target.replicas)) != target.replicas
-        and target.topic not in recreated
-    ]
+    }
 
 
 def _as_move(target: TargetReplicas, previous: Replicas) -> Reassignment:
@@ -252,6 +252,7 @@ def continuation(
         throttle=entry.throttle,
         limits=entry.limits,
         stop_requested=False,
+        is_taken_over=earlier.is_taken_over or entry.is_taken_over,
     )
 
 

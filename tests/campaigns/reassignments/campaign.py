@@ -275,37 +275,10 @@ class Campaign:
             if actor.plan.cordons and not (actor.is_rolling_back and not actor.rejection):
                 configs = {key: value for key, value in configs.items() if key[2] != CORDONS}
         if self.counts["uses of Kafka's tool"]:
-            # Kafka's tool deletes preexisting throttles, and a run mistakes the tool's throttle for a preexisting one.
+            # Kafka's tool deletes preexisting throttles, and a run restores the tool's rate as it would any other.
             tool_values = {*map(str, TOOL_RATES), "999:0", "999:1"}
             configs = {key: value for key, value in configs.items() if value not in tool_values}
             self.standing = {key: value for key, value in self.standing.items() if key in configs or key[2] == MIN_ISR}
-        if self._may_have_left_rates(configs):
-            self.counts["rates that two journals could not restore"] += 1
-            return
         assert configs == self.standing, (
             f"these configs have changed: {sorted(configs.items() ^ self.standing.items())}"
-        )
-
-    def _may_have_left_rates(self, configs):
-        """Return whether the only changed configs are throttle rates that two concurrent operators have mistaken.
-
-        Between two moves of a run, another machine cannot distinguish that run's rate from a preexisting throttle.
-        """
-        rates = [str(actor.options.throttle) for actor in self.actors if actor.options.throttle]
-        changed = {key for key, _ in configs.items() ^ self.standing.items()}
-        are_excused = all(configs[key] in rates if key in configs else self._may_have_deleted(key) for key in changed)
-        return len(rates) == 2 and bool(changed) and are_excused
-
-    def _may_have_deleted(self, key):
-        """Return whether an operator has seen this preexisting rate on the other's moves, and reported its deletion.
-
-        The cluster would have looked the same if the other operator had set that rate for its moves.
-        """
-        _, broker, name = key
-        rate = self.standing[key]
-        return any(
-            line.startswith(f"  {name}={rate} on broker") and broker in line.split()[-1].split(",")
-            for actor in self.actors
-            if rate in self.rules.foreign_rates[actor]
-            for line in actor.output
         )

@@ -1,10 +1,10 @@
 """What must hold at every moment of a reassignment. These checks see the model, and the requests of each operator."""
 
 import math
-from collections import defaultdict
+import re
 
 from kcli.reassignments.runs.observer import ROUNDS_PER_FULL_LISTING
-from tests.campaigns.reassignments.cluster import CORDONS, DIRECTORY_RATE, FOLLOWER_RATE, LEADER_RATE, MIN_ISR
+from tests.campaigns.reassignments.cluster import CORDONS, DIRECTORY_RATE, MIN_ISR
 from tests.campaigns.reassignments.disturbances import TOOL_RATES
 
 ROUND_S = 5
@@ -19,7 +19,6 @@ class Rules:
         self._actors = set()
         self._unnoticed_until_s = {}  # by broker and path
         self._lifted = set()  # the copies whose throttle another client has changed since their run's last round
-        self.foreign_rates = defaultdict(set)  # by operator: the rates that it has read on the other's throttled moves
 
     def note_lifted_throttles(self):
         self._lifted.update(self._throttled)
@@ -40,8 +39,6 @@ class Rules:
             self._note_relocations(*arguments)
         elif name == "incremental_alter_configs":
             self._note_restored_rates(arguments[0])
-        elif name == "describe_configs":
-            self._note_foreign_rates(actor, arguments[0])
 
     def _check_request(self, actor, name, arguments):
         if name == "alter_partition_reassignments":
@@ -62,14 +59,12 @@ class Rules:
             assert len(arguments[1]) <= actor.options.pace.batch_size, "too many leaders change at once"
             assert not self._cluster.moving.keys() & {*arguments[1]}, "a leader changes while its partition moves"
         elif name == "incremental_alter_configs" and not actor.may_change_throttles:
-            names = {change.name for changes in arguments[0].values() for change in changes}
-            assert names <= {CORDONS}, f"a run without a throttle changes {names}"
-
-    def _note_foreign_rates(self, actor, resources):
-        moves = [move for tp, move in self._cluster.moving.items() if tp in self._throttled and tp not in actor.targets]
-        for resource in {("broker", str(broker)) for move in moves for broker in move.replicas}.intersection(resources):
-            configs = self._cluster.configs[resource]
-            self.foreign_rates[actor].update(configs[name] for name in (LEADER_RATE, FOLLOWER_RATE) if name in configs)
+            for resource, changes in arguments[0].items():
+                for change in (change for change in changes if change.name != CORDONS):
+                    present = self._cluster.configs[resource].get(change.name, "")
+                    assert re.search(r"(^|,)0\d", present), (
+                        f"a run without a throttle changes the unmarked {change.name}"
+                    )
 
     def _note_relocations(self, broker, paths):
         """No request lists the moves between log directories, so other operators notice them only at a full listing."""

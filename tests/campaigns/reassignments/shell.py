@@ -6,6 +6,7 @@ from tests.campaigns.reassignments.stories import plan, write_plan
 from tests.support.fake_admin.world import run
 
 APPLY = "--yes --interval 10000 --broker-timeout 5s"
+KAFKAS_EXECUTE = "--execute --reassignment-json-file PLAN"
 
 
 class Shell:

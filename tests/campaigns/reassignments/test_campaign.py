@@ -55,7 +55,8 @@ def test_a_batch_that_is_due_just_after_a_crash_waits_for_the_fencing(seed, tmp_
 
 
 @pytest.mark.long
-def test_a_permanent_rate_that_looks_like_another_operators_is_deleted_with_a_message(tmp_path):
+def test_two_operators_restore_a_permanent_rate_that_both_have_seen_on_moves(tmp_path):
     campaign = Campaign(361, "small", tmp_path)
     campaign.play()
-    assert campaign.counts["rates that two journals could not restore"] == 1
+    assert len(campaign.actors) == 2
+    assert any("Replacing these rates" in line for actor in campaign.actors for line in actor.output)

@@ -14,7 +14,7 @@ UNSEEN_COPIES = "Controllers do not report whether a replica that is catching up
 
 @pytest.mark.parametrize(
     ("seconds", "line", "target", "topics"),
-    [(200, "apply PLAN", (1,), ["topic a"]), (0, "apply PLAN --force --throttle 50MB", (1, 0, 2), [])],
+    [(200, "apply PLAN", (1,), ["topic a"]), (0, "apply PLAN --force --throttle 50MB", (1, 0, 2), ["topic a"])],
     ids=["in place", "replaced"],
 )
 def test_a_dry_run_names_the_throttle_of_a_colleagues_move_that_the_run_clears(
@@ -69,7 +69,7 @@ def test_the_dry_run_of_an_unthrottled_cancellation_clears_nothing(story, ann, p
             "cancel PLAN --bootstrap-controller c:9093",
             [
                 f"Would clear any throttles on topic a. {UNSEEN_COPIES}",
-                "Would keep the throttles on brokers 0,1 while other copies use them.",
+                "Would keep the throttles on brokers 0,1 and topic b while other copies use them.",
             ],
         ),
         (
@@ -107,7 +107,7 @@ def test_cancel_at_a_controller_keeps_the_throttles_that_another_move_uses(
     bob(f"execute PLAN --additional {other_throttle}", b=[(2,)])
     _, errors = ann(f"{line} --bootstrap-controller c:9093", a=[(1,)])
     assert (story.configs().keys(), [*story.cluster.moving]) == (throttled, [("b", 0)])
-    assert ("The throttle on brokers 0,2 remains for other copies." in errors) == ("0" in throttled)
+    assert ("The throttle on broker 0 and topic b remains for other copies." in errors) == ("0" in throttled)
 
 
 def test_cancel_at_a_controller_keeps_the_throttle_of_another_partition_of_its_topic(story, ann):
@@ -167,10 +167,9 @@ def test_the_dry_run_of_a_rollback_names_the_throttles_that_depend_on_other_plan
     assert "the throttles on" not in ann("rollback --dry-run")[1]
     ann("execute PLAN --throttle 1MB --additional", b=[(2,)])
     first_id = ann.data("history")["entries"][0]["id"]
-    assert ann(f"rollback {first_id} --dry-run")[1].splitlines()[-2:] == [
-        "Would keep the throttles on broker 0 while other copies use them.",
-        "May also clear the throttles on broker 2 and topic b, which earlier plans have set.",
-    ]
+    assert ann(f"rollback {first_id} --dry-run")[1].splitlines()[-1] == (
+        "Would keep the throttles on brokers 0,2 and topic b while other copies use them."
+    )
 
 
 def test_a_dry_run_omits_the_throttles_of_a_move_that_cannot_be_cancelled(story, ann, half_cancellable):

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADERS
-from tests.campaigns.reassignments.shell import APPLY
+from tests.campaigns.reassignments.shell import APPLY, KAFKAS_EXECUTE
 from tests.campaigns.reassignments.stories import MB, options, plan
 
 
@@ -24,7 +24,7 @@ def test_verify_and_cancel_restore_only_what_the_plan_has_changed(story, ann, pe
 def test_a_plan_that_is_cancelled_in_parts_keeps_permanent_rates(story, ann, permanent):
     ann("execute PLAN --throttle 5MB", a=[(1,), (2,)])
     ann("cancel PLAN", a=[(1,)])
-    assert story.configs()["2"][FOLLOWER_RATE] == str(5 * MB)
+    assert story.configs()["2"][FOLLOWER_RATE] == f"0{5 * MB}"
     ann("cancel PLAN", a=[None, (2,)])
     assert story.configs() == permanent
 
@@ -35,7 +35,7 @@ def test_the_last_plan_that_uses_the_rate_of_an_earlier_one_restores_it(story, a
     ann("execute PLAN --throttle 1MB", a=[(1,)])
     ann("execute PLAN --throttle 5MB --additional", b=[(1,)])
     ann("cancel PLAN", a=[(1,)])
-    assert story.configs()["1"][FOLLOWER_RATE] == str(MB)
+    assert story.configs()["1"][FOLLOWER_RATE] == f"00{MB}"
     story.play(200 if line == "verify PLAN" else 0)
     assert "broker" in "".join(ann(f"{line} --dry-run", b=[(1,)]))
     ann(line, b=[(1,)])
@@ -59,7 +59,7 @@ def test_a_terminal_says_that_the_throttles_are_cleared_only_if_none_remains(sto
 def test_a_forced_run_says_that_the_throttle_of_a_colleagues_move_remains(story, ann, bob, line, option, is_owner):
     story.topic("a", (0,))
     ann(f"apply PLAN {APPLY}", a=[(2,)])
-    bob("execute PLAN --throttle 1MB", a=[(1,)])
+    bob(f"{KAFKAS_EXECUTE} --throttle 1MB", a=[(1,)])
     output, errors = ann(f"{line} --force {APPLY} {option}", a=[(3,)], columns=80)
     assert "The throttles have been cleared." not in output
     assert "The throttle of the cancelled moves was not cleared on topic a," in errors
@@ -71,7 +71,7 @@ def test_a_forced_run_says_that_the_throttle_of_a_colleagues_move_remains(story,
     assert story.configs() == {}
 
 
-@pytest.mark.parametrize("case", ["own move", "no throttle", "taken over", "finished part"])
+@pytest.mark.parametrize("case", ["own move", "colleague's move", "no throttle", "taken over", "finished part"])
 def test_a_forced_run_that_leaves_no_throttle_says_so(story, ann, bob, case):
     story.topic("a", (0,), (0,))
     operator = ann if case == "own move" else bob
@@ -97,7 +97,7 @@ def test_a_forced_run_clears_the_lists_that_it_takes_over_beside_another_plan_of
 def test_a_forced_run_does_not_take_a_colleagues_other_move_for_cancelled(story, ann, bob):
     story.topic("a", (0,))
     story.topic("b", (0,))
-    bob("execute PLAN --throttle 1MB", a=[(1,)], b=[(1,)])
+    bob(f"{KAFKAS_EXECUTE} --throttle 1MB", a=[(1,)], b=[(1,)])
     _, errors = ann(f"apply PLAN --force {APPLY}", a=[(3,)])
     assert "was not cleared on topic a," in errors
     assert story.configs()["b"] == {LEADERS: "0:0", FOLLOWERS: "0:1"}
@@ -170,8 +170,10 @@ def test_the_plan_of_another_machine_keeps_the_rates_of_unrelated_brokers(story,
     bob("execute PLAN --throttle 50MB", a=[(1,)])
     story.play(seconds)
     assert not re.search(r"Would clear.* brokers? [\d,]*3", ann(f"{line} --dry-run", a=[(1,)])[1])
-    ann(line, a=[(1,)])
-    assert story.configs() == {"3": permanent["3"]}
+    assert "The rate on broker 1 stays, because only another machine knows" in ann(line, a=[(1,)])[1]
+    assert story.configs() == permanent | {"1": {FOLLOWER_RATE: f"00{50 * MB}"}}
+    bob("unthrottle --leftovers")
+    assert story.configs() == permanent
 
 
 @pytest.mark.parametrize("line", ["verify PLAN", "cancel PLAN"])
@@ -263,7 +265,7 @@ def test_a_planner_restores_the_rates_of_a_killed_attempt_whose_moves_have_ended
     throttled = story.configs()
     ann(f"set-rf {topic} 2 {APPLY}")
     assert throttled != before
-    assert story.configs() == (before if topic == "b" else throttled)
+    assert story.configs() == before
 
 
 @pytest.mark.parametrize(
@@ -298,18 +300,7 @@ def test_a_planner_keeps_the_only_list_that_was_changed_after_its_killed_attempt
     assert story.configs()["b"] == {LEADERS: "0:0", FOLLOWERS: "*"}
 
 
-def test_a_planner_clears_the_wildcards_that_replaced_the_overlong_lists_of_its_killed_attempt(story, ann):
-    story.topic("b", *[(0, 1, 2)] * 2000, megabytes=0)
-    story.ann.apply(plan(b=[(0, 1, 2, 3)] * 2000), options(50, batch_size=2000))
-    story.play(1, story.ann)
-    story.ann.kill()
-    story.play(10)
-    assert story.configs()["b"][LEADERS] == "*"
-    ann(f"set-rf b 4 {APPLY}")
-    assert story.configs() == {}
-
-
-def test_a_planner_fails_only_once_for_the_throttle_of_a_killed_attempt_on_a_dead_broker(story, ann, permanent):
+def test_a_planner_reports_the_throttle_of_a_killed_attempt_on_a_dead_broker(story, ann, permanent):
     story.topic("b", (3,))
     story.cluster.configs["topic", "b"] |= {LEADERS: "*", FOLLOWERS: "*"}
     story.ann.apply(plan(b=[(0, 1)]), options(50))
@@ -317,8 +308,10 @@ def test_a_planner_fails_only_once_for_the_throttle_of_a_killed_attempt_on_a_dea
     story.ann.kill()
     story.play(10)
     story.cluster.kill_broker(3)
-    assert "broker 3" in ann(f"set-rf b 2 {APPLY}", exit_code=1)[1]
-    ann(f"set-rf b 2 {APPLY}")
+    assert "Broker 3 is not alive, so any throttles on it were not cleared." in ann(f"set-rf b 2 {APPLY}")[1]
+    story.cluster.start_broker(3)
+    ann("unthrottle --leftovers")
+    assert story.configs() == permanent | {"b": {LEADERS: "*", FOLLOWERS: "*"}}
 
 
 @pytest.mark.parametrize("case", ["execute", "older job"])

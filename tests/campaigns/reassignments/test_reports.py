@@ -449,11 +449,11 @@ def test_a_resumed_run_keeps_its_earlier_rate_for_another_move_and_says_how_to_r
     story.play(2, story.ann)
     story.bob.apply(plan(b=[(1,)]), options(50))
     story.play(2, story.ann, story.bob)
-    assert story.configs()["1"][FOLLOWER_RATE] == str(1 * MB)
+    assert story.configs()["1"][FOLLOWER_RATE] == f"0{MB}"
     story.ann.interrupt()
     story.ann.apply(plan(a=[(1,)]), options(50))
     story.play(3, story.ann, story.bob)
-    assert story.configs()["1"][FOLLOWER_RATE] == str(1 * MB)
+    assert story.configs()["1"][FOLLOWER_RATE] == f"0{MB}"
     assert any(line.endswith(f"kcli reassign throttle {50 * MB}") for line in story.ann.output)
     ann(f"throttle {50 * MB}")
     story.play(10, story.ann, story.bob)
@@ -466,7 +466,7 @@ def test_apply_raises_the_rate_of_its_own_plan_beside_a_slow_move_on_other_broke
     bob("execute PLAN --throttle 1000", a=[(1,)])
     ann("execute PLAN --throttle 1000 --additional", b=[(3,)])
     assert "reassign throttle" not in ann(f"apply PLAN --throttle 50MB {APPLY}", b=[(3,)])[1]
-    assert story.configs()["1"][FOLLOWER_RATE] == "1000"
+    assert story.configs()["1"][FOLLOWER_RATE] == "01000"
 
 
 @pytest.mark.parametrize("line", ["rollback", "demote 1 --end"])

@@ -7,6 +7,7 @@ from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
 from tests.campaigns.reassignments.layouts import MB
+from tests.campaigns.reassignments.shell import APPLY
 from tests.campaigns.reassignments.stories import options, plan
 
 
@@ -42,6 +43,8 @@ def test_short_reassignment_does_not_clear_the_throttle_of_a_long_one(bobs_rate,
     story.play(1, story.bob, story.ann)
     assert rate(story, "t", 1) == joint_rate
     assert not story.finish(story.bob).failed
+    assert rate(story, "t", 1) == joint_rate
+    story.play(1, story.ann)
     assert rate(story, "t", 1) == 2
     story.finish(story.ann)
     assert story.configs() == {}
@@ -107,8 +110,8 @@ def test_the_throttle_stays_after_an_interruption_until_the_moves_are_stopped(st
     assert (story.replicas("t"), story.configs(), story.ann.entries()[0].outcome) == ([(2, 0)], {}, "stopped")
 
 
-@pytest.mark.parametrize(("standing_list", "final_list"), [(None, None), ("*", "*"), ("7:1", None)])
-def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, final_list, story):
+@pytest.mark.parametrize("standing_list", [None, "*", "7:1"])
+def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, story):
     story.topic("t", (0,))
     story.cluster.configs["topic", "t"] |= {FOLLOWERS: standing_list} if standing_list else {}
     story.ann.apply(plan(t=[(1,)]), options(1))
@@ -118,7 +121,7 @@ def test_a_throttle_that_kafkas_tool_has_cleared_is_set_again(standing_list, fin
     assert rate(story, "t", 1) == 1
     assert story.ann.output[-1].endswith("was set to 1.0 MB/s again. To change it: kcli reassign throttle RATE")
     story.finish(story.ann)
-    assert story.configs() == ({"t": {FOLLOWERS: final_list}} if final_list else {})
+    assert story.configs() == {}
 
 
 def test_a_recreated_topic_does_not_get_the_wildcard_list_of_its_predecessor(story):
@@ -141,7 +144,7 @@ def test_reassignment_lowers_a_raised_throttle_but_keeps_a_lower_one(others_rate
     story.play(1, story.ann)
     assert rate(story, "t", 1) == resulting_rate
     story.finish(story.ann)
-    assert story.configs() == {}
+    assert story.configs() == {"1": {FOLLOWER_RATE: str(others_rate * MB)}}
 
 
 def test_unthrottle_lifts_the_throttle_of_a_reassignment_run_from_the_same_machine(story):
@@ -167,13 +170,15 @@ def test_reassignment_adopts_and_finally_clears_a_throttle_set_by_kafkas_tool(st
     assert story.configs() == {}
 
 
-def test_overlong_throttled_replica_list_becomes_a_wildcard_during_the_run(story):
+def test_a_batch_whose_replicas_do_not_fit_into_a_list_is_rejected_with_advice_that_works(story, ann):
     story.topic("t", *[(0, 1, 2)] * 2000, megabytes=0)
-    story.ann.apply(plan(t=[(1, 2, 3)] * 2000), options(1, batch_size=2000))
-    story.play(1, story.ann)
-    assert story.configs()["t"][LEADERS] == "*"
-    story.finish(story.ann)
-    assert story.configs() == {}
+    targets = [(1, 2, 3)] * 2000
+    for line in ("execute PLAN", "execute PLAN --dry-run", f"apply PLAN {APPLY} --batch-size 2000"):
+        output = "".join(ann(f"{line} --throttle 1MB", t=targets, exit_code=1))
+        assert "Topic t cannot list so many throttled replicas" in output
+    assert (story.configs(), story.cluster.moving, story.ann.entries()) == ({}, {}, [])
+    ann(f"apply PLAN {APPLY} --batch-size 1000 --throttle 1MB", t=targets)
+    assert (story.configs(), story.replicas("t")) == ({}, targets)
 
 
 def test_reassignment_does_not_start_if_the_cluster_rejects_throttles(story):
@@ -220,7 +225,7 @@ def test_a_release_does_not_give_its_own_move_the_higher_rate_of_another_operato
     assert rate(story, "t", 1) == 2
 
 
-def test_a_run_reports_a_rate_that_it_deletes_because_another_move_has_used_it(story):
+def test_a_run_restores_and_reports_the_rate_that_a_move_of_another_tool_has_used(story):
     story.topic("short", (0,), megabytes=20)
     story.topic("long", (0,), megabytes=40)
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(7 * MB)
@@ -228,5 +233,6 @@ def test_a_run_reports_a_rate_that_it_deletes_because_another_move_has_used_it(s
     story.cluster.reassign(story.cluster.topics["short"][0], (1,))
     story.ann.apply(plan(long=[(1,)]), options(4))
     story.finish(story.ann)
-    assert "1" not in story.configs()
+    assert story.configs()["1"] == {FOLLOWER_RATE: str(7 * MB)}
     assert f"  {FOLLOWER_RATE}={7 * MB} on broker 1" in story.ann.output
+    assert story.ann.output[-1] == "Unless they are permanent, clear them: kcli reassign unthrottle"

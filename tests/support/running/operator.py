@@ -104,4 +104,4 @@ class Operator:
     def _end(self, cause):
         job = self.job
         self.job = self.run = None
-        self.report = job.record_and_unthrottle(self.admin) if isinstance(job, stopping.Stop) else job.end(cause)
+        self.report = job.record_outcomes() if isinstance(job, stopping.Stop) else job.end(cause)

@@ -11,7 +11,8 @@ from kcli.reassignments.rules.disk_order import FullDisk
 from kcli.reassignments.runs.decisions.next_batch import Pace
 from kcli.reassignments.runs.decisions.reasons import Explanation
 from kcli.reassignments.runs.decisions.waits import Wait
-from kcli.reassignments.throttles.throttle_claims import ConfigChanges, Throttle
+from kcli.reassignments.throttles.run_throttle import Throttle
+from kcli.reassignments.throttles.throttle_configs import ConfigChanges
 
 
 class Goal(NamedTuple):

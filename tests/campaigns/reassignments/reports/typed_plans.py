@@ -205,8 +205,8 @@ class TypedPlans:
         failure = "a run does not end, although all ask for a sufficient rate"
         for operator in operators:
             throttle = operator.run.state.throttle
-            own_rates = {claim.value for key, claim in throttle.claims.items() if key.name in map(str, throttle.lower)}
-            was_lowered_since = str(SUFFICIENT_RATE) in own_rates
+            own_rates = {rate for key, rate in throttle.written.items() if key.name in map(str, throttle.lower)}
+            was_lowered_since = SUFFICIENT_RATE in own_rates
             assert len(operators) > 1 or was_lowered_since, failure
             assert any(line.endswith(f"kcli reassign throttle {SUFFICIENT_RATE}") for line in operator.output), failure
         self._run(operators[0], "throttle", str(SUFFICIENT_RATE))

@@ -10,7 +10,6 @@ from kcli.client.model.moves import ANY, TargetReplicas
 from kcli.reassignments import journal
 from kcli.reassignments.live_entry import LiveEntry
 from kcli.reassignments.runs import policy
-from kcli.reassignments.throttles.throttle_claims import ConfigKey, ThrottleClaim
 
 
 @pytest.fixture(autouse=True)
@@ -53,14 +52,10 @@ def test_a_corrupt_drain_does_not_hide_the_others():
     assert policy.remembered_brokers("here") == {2}
 
 
-def test_a_run_rereads_its_entry_after_a_change_by_others_but_not_after_its_own():
+def test_a_run_rereads_its_entry_only_after_a_change():
     entry_id = save()
-    key = ConfigKey("broker", "1", "leader.replication.throttled.rate")
     with closing(LiveEntry(journal.JOURNAL.read(entry_id))) as live:
         assert not live.read_if_changed().stop_requested
-        live.record_claims({key: ThrottleClaim(None, "1")})
         assert live.read_if_changed() is None
         journal.JOURNAL.complete(entry_id, stop_requested=True)
-        live.record_claims({key: ThrottleClaim(None, "2")})
-        entry = live.read_if_changed()
-    assert (entry.stop_requested, entry.claims) == (True, {key: ThrottleClaim(None, "2")})
+        assert live.read_if_changed().stop_requested

@@ -349,7 +349,7 @@ def test_a_resumed_run_clears_its_throttles_and_keeps_a_colleagues_and_a_permane
     killed.world.configs["old"] = dict(lists)
     _, error, code = killed.manifest(*GROW, "--yes")
     assert (code, error.count("kcli reassign unthrottle --leftovers")) == (0, 1)
-    shared = dict.fromkeys(RATES, "1000000")
+    shared = dict.fromkeys(RATES, "01000000")
     assert throttles(killed) == {"old": lists, "1": shared, "2": shared, "3": dict.fromkeys(RATES, "777")}
 
 
@@ -380,7 +380,7 @@ def test_a_resumed_run_clears_its_throttles_while_a_colleague_moves_the_same_top
     move(killed, ("t", 0), second.replicas)
     assert first.replicas != second.replicas
     assert killed.manifest(*GROW, "--yes")[2] == 0
-    assert {item[:2] for items in throttles(killed)["t"].values() for item in items.split(",")} == {"0:"}
+    assert {item[:3] for items in throttles(killed)["t"].values() for item in items.split(",")} == {"00:"}
 
 
 def test_undo_keeps_later_changes_and_topics_with_records(place):

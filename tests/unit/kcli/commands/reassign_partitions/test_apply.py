@@ -135,7 +135,7 @@ def test_apply_can_be_resumed_after_a_signal(name: str, code: int, script: Scrip
     script(f"steps never\nat 4 signal {name}")
     data, ended = run_json("apply plan.json --throttle 9 --batch-size 2 --interval 1", script.world, tmp_path)
     assert (ended, data["outcome"], data["left"]) == (code, "interrupted", ORDERS)
-    assert {script.world.configs[broker][THROTTLES] for broker in "1234"} == {"9"}
+    assert {script.world.configs[broker][THROTTLES] for broker in "1234"} == {"09"}
     script("steps 2")
     entry = data["journal"]
     data, ended = run_json(f"apply {entry} --interval 1", script.world, tmp_path)
@@ -186,7 +186,7 @@ def test_only_the_moving_partitions_are_throttled(world: World, tmp_path: Path) 
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
     first, second = configs_at(3, world, "orders"), configs_at(6, world, "orders")
     run_json("apply plan.json --throttle 9 --batch-size 1 --interval 1", world, tmp_path)
-    assert ({*first.values()}, {*second.values()}) == ({"0:2,0:3", "0:1"}, {"1:2,1:3", "1:4"})
+    assert ({*first.values()}, {*second.values()}) == ({"00:2,00:3", "00:1"}, {"01:2,01:3", "01:4"})
 
 
 @pytest.mark.parametrize("permanent", ["*", "0:3", "0:2,0:3,1:2,1:3"])
@@ -231,7 +231,7 @@ def test_an_automatic_throttle_is_set_and_cleared(world: World, tmp_path: Path) 
     run_json("drain 3 --plan-file plan.json", world, tmp_path)
     configs = configs_at(3, world, "4")
     data, code = run_json("apply plan.json --throttle auto --interval 1", world, tmp_path)
-    assert (code, configs[THROTTLES], data["throttle"]) == (0, "10000000", 10_000_000)
+    assert (code, configs[THROTTLES], data["throttle"]) == (0, "010000000", 10_000_000)
     assert set_configs(world) == CORDON_OF_3
 
 
@@ -242,7 +242,7 @@ def test_running_apply_adopts_the_rate_of_the_throttle_command(option: str, worl
     of_broker, of_topic = configs_at(10, world, "4"), configs_at(10, world, "orders")
     _, err, code = run(f"reassign apply plan.json --batch-size 1 --interval 1 {option}".split(), world, tmp_path)
     assert (code, err.count("The throttle was set to 5.0 kB/s by another command")) == (0, 1)
-    assert (of_broker[THROTTLES], of_topic["follower.replication.throttled.replicas"]) == ("5000", "2:4")
+    assert (of_broker[THROTTLES], of_topic["follower.replication.throttled.replicas"]) == ("05000", "02:4")
     assert set_configs(world) == CORDON_OF_3
 
 
@@ -250,8 +250,8 @@ def test_throttle_changes_the_rate_of_the_moves_in_progress(script: Script, tmp_
     script("steps never\nmove orders 0 +4 -3")
     data, code = run_json("throttle 80MB", script.world, tmp_path)
     assert (code, data) == (0, {"action": "throttle", "throttle": 80_000_000, "brokers": [2, 3, 4], "partitions": 1})
-    assert {script.world.configs[broker][THROTTLES] for broker in "234"} == {"80000000"}
-    assert script.world.configs["orders"]["follower.replication.throttled.replicas"] == "0:4"
+    assert {script.world.configs[broker][THROTTLES] for broker in "234"} == {"080000000"}
+    assert script.world.configs["orders"]["follower.replication.throttled.replicas"] == "00:4"
 
 
 @pytest.mark.parametrize(
@@ -392,7 +392,7 @@ def test_sigterm_is_deferred_to_the_next_check_and_does_not_interrupt_cleanup() 
             signal.raise_signal(signal.SIGINT)
 
 
-@pytest.mark.parametrize(("throttle", "rate"), [("5MB", "5000000"), ("auto", "10000000")])
+@pytest.mark.parametrize(("throttle", "rate"), [("5MB", "05000000"), ("auto", "010000000")])
 def test_the_drain_of_a_disk_is_throttled_while_it_runs(throttle, rate, script, tmp_path) -> None:
     script("dirs 2 /a /b\nsettle")
     run_json("drain 2:/a --plan-file plan.json", script.world, tmp_path)

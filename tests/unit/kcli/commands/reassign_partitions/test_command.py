@@ -311,7 +311,7 @@ def test_a_rejected_cancellation_keeps_the_throttle(columns, world, script, tmp_
     world.alter_partition_reassignments = lambda targets, **options: dict.fromkeys(targets, error)
     out, _, code = run(["reassign", "cancel", "plan.json"], world, tmp_path, columns=columns)
     assert (out.endswith(f"orders-0: {error.message}\n"), code) == (True, 1)
-    assert world.configs["3"]["follower.replication.throttled.rate"] == "5000"
+    assert world.configs["3"]["follower.replication.throttled.rate"] == "05000"
 
 
 def test_a_repeated_rollback_says_that_it_is_done(script):

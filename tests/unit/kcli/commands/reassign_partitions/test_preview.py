@@ -75,7 +75,7 @@ def test_a_throttle_of_some_partitions_is_not_promised_for_all(script: Script) -
     ("since", "throttle", "notice"),
     [
         ("", "none", "100.0 kB/s, which is already set for pay-0. It does not limit the other partitions."),
-        (f"set pay {REPLICAS}=0:3,1:3", "none", "100.0 kB/s, which is already set for pay-0. It does not"),
+        (f"set pay {REPLICAS}=0:3,1:3", "none", "100.0 kB/s, which is already set for pay-0, pay-1."),
         ("finish", "none", "none. To limit the copying"),
         ("", "1MB", "1.0 MB/s for each broker."),
     ],
@@ -113,8 +113,8 @@ def test_no_duration_is_given_for_a_rate_that_will_not_hold(script: Script, rate
 @pytest.mark.parametrize(
     ("line", "rate", "notice"),
     [
-        ("execute plan.json", "5000000", "Throttle: 5.0 MB/s"),
-        ("execute plan.json --throttle 1MB", "1000000", "Throttle: 1.0 MB/s"),
+        ("execute plan.json", "05000000", "Throttle: 5.0 MB/s"),
+        ("execute plan.json --throttle 1MB", "01000000", "Throttle: 1.0 MB/s"),
         ("execute plan.json --throttle none", None, "Throttle: none"),
         ("--execute --reassignment-json-file plan.json", None, "The context's throttle does not apply"),
         ("--execute --reassignment-json-file plan.json --json -y", None, "The context's throttle does not apply"),
@@ -132,7 +132,7 @@ def test_the_context_does_not_raise_the_throttle_of_running_moves(script: Script
     generate(script)
     script("kcli reassign execute plan.json --throttle 1MB")
     assert "Throttle: 1.0 MB/s" in script("kcli reassign execute plan.json --context prod")
-    assert script.world.configs["3"][RATE] == "1000000"
+    assert script.world.configs["3"][RATE] == "01000000"
 
 
 @pytest.mark.parametrize(("slow_brokers", "is_set"), [("123", False), ("3", True)])

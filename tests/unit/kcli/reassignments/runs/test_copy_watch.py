@@ -35,7 +35,7 @@ class BusyCluster(World):
     def set_rate(self, rate):
         with self.operator.machine():
             [entry] = journal.recent_entries(self.describe_cluster().id)
-            journal.record_throttle(entry.id, rate, entry.claims)
+            journal.record_throttle(entry.id, rate)
         self.operator.step(self.now_ms)
 
     def describe_log_dirs(self, brokers, partitions=None):

@@ -40,24 +40,15 @@ kcli reassign execute plan.json --throttle 1MB --yes
 finish clicks 0"""
 
 
-@pytest.mark.parametrize(
-    "way_through",
-    [
-        "kcli reassign verify plan.json",
-        "kcli configs alter clicks --delete-config follower.replication.throttled.replicas --yes",
-    ],
-)
-def test_another_rate_is_refused_until_a_finished_reassignment_is_verified(script, way_through):
+def test_a_new_rate_outlasts_the_verification_of_a_finished_reassignment(script):
     script(FINISHED_MOVE)
-    refusal = script("kcli reassign throttle 9MB --broker 3")
-    assert "The reassignment of clicks-0 has ended, but its throttle of 1.0 MB/s is still set" in refusal
-    assert "=9000000" not in script("kcli configs --describe --entity-type brokers")
-    script(way_through)
     assert "Broker 3 is limited to 9.0 MB/s" in script("kcli reassign throttle 9MB --broker 3")
+    script("kcli reassign verify plan.json")
+    assert script.world.configs["1"] == {"leader.replication.throttled.rate": "9000000"}
 
 
 def test_the_rate_that_a_reassignment_brings_back_is_still_removed(script):
     script(FINISHED_MOVE)
-    assert "A reassignment uses the same rate" in script("kcli reassign throttle 1MB --broker 3")
+    script("kcli reassign throttle 1MB --broker 3")
     script("kcli reassign verify plan.json\nkcli reassign unthrottle --broker 3")
     assert "throttled.rate" not in script("kcli configs --describe --entity-type brokers")

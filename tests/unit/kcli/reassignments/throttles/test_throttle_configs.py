@@ -96,7 +96,11 @@ def test_a_default_rate_is_known_beside_the_rate_of_a_broker_and_holds_without_o
     assert configs[ConfigKey(throttle_configs.DEFAULT, "2", name)] == "10"
 
 
-def test_a_broker_is_unrelated_to_a_plan_unless_it_shares_a_rate_with_an_involved_one() -> None:
-    rates = {1: "500", 2: "500", 3: "777", 4: None}
-    configs = {ConfigKey("broker", str(broker), throttle_configs.LEADER_RATE): rate for broker, rate in rates.items()}
-    assert throttle_configs.unrelated_brokers({**configs, ConfigKey("topic", "t", LEADERS): "0:1"}, {1}) == {3}
+def test_a_rate_has_the_mark_that_only_its_synonym_shows() -> None:
+    name = throttle_configs.LEADER_RATE
+    synonyms = (Synonym(name, "050", "DYNAMIC_BROKER_CONFIG"),)
+    entry = ConfigEntry(name, "50", "DYNAMIC_BROKER_CONFIG", synonyms=synonyms)
+    assert (
+        throttle_configs.throttle_configs({ConfigResource("broker", "1"): (entry,)})[ConfigKey("broker", "1", name)]
+        == "050"
+    )
