@@ -320,7 +320,8 @@ def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> Non
     planned = forecast(admin, Scope(unreleased_entries(history)))
     if any(leftovers := planned.changed.without(cleared)):
         print_message(render.idle_throttles(leftovers))
-        print_message(f"To clear those that kcli has left behind: {unthrottle_command('--leftovers')}")
+        if planned.own or planned.entries:  # the run of another machine may be between two batches
+            print_message(f"To clear those that kcli has left behind: {unthrottle_command('--leftovers')}")
     elif elsewhere := [key for key in planned.release.elsewhere if int(key.name) not in cleared.brokers]:
         print_message(*_replaced_elsewhere(elsewhere))
     else:
