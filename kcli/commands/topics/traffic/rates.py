@@ -21,7 +21,7 @@ MIN_RETAINED_MS = 10_000
 PRODUCER_MEMORY_MS = 86_400_000
 MIN_SAMPLED_RECORDS = 20
 # Within this share, a sample confirms the mean record size of the whole log, which is the steadier figure.
-SAME_SIZE_SHARE = 0.1
+SAME_SIZE_SHARE = 0.03
 # Records often share a millisecond. More than this many, and more than this share of a period, are suspicious.
 MAX_TIED_RECORDS = 100
 MAX_TIED_SHARE = 0.05
