@@ -56,7 +56,6 @@ CONTENTS = (
     "produce app-totals-changelog --key total --value 17",
     "reassign execute payments.json",
     reset("consumer-groups", "billing", 1),
-    reset("consumer-groups", "app", 1),
     reset("share-groups", "jobs", 1),
     "consumer-groups reset-offsets audit --topic accounts --topic events --topic users --to-offset 0 --execute",
     f"acls add --allow-principal {ACCOUNT_NUMBER} --operation Read --topic orders",

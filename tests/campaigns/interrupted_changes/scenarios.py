@@ -8,7 +8,7 @@ import json
 from collections.abc import Callable
 from typing import NamedTuple
 
-from kcli_protocol.messages import init_producer_id, produce
+from kcli_protocol.messages import init_producer_id, offset_commit, produce
 from kcli_protocol.messages.create_topics import (
     CreatableReplicaAssignment,
     CreatableTopic,
@@ -131,7 +131,7 @@ FILES = {
 
 
 async def start_streams_group(cluster):
-    """Create the streams group `app`, which consumes `orders`, has an internal topic, and has no members left."""
+    """Create the streams group `app`, which has consumed `orders` to offset 1, has an internal topic, and is empty."""
     topology = Topology(0, [Subtopology("0", ["orders"], state_changelog_topics=[TopicInfo("app-totals-changelog")])])
     tasks = {"active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
     join = StreamsGroupHeartbeatRequest("app", "me", 0, rebalance_timeout_ms=60_000, topology=topology, **tasks)
@@ -143,6 +143,11 @@ async def start_streams_group(cluster):
         response = await cluster.call(request)
         assert not getattr(response, "error_code", 0), response
         await asyncio.sleep(1)
+    orders = cluster[0].broker.image.topics["orders"]
+    offsets = [offset_commit.OffsetCommitRequestPartition(index, 1) for index in range(len(orders.partitions))]
+    topic = offset_commit.OffsetCommitRequestTopic("orders", orders.topic_id, offsets)
+    response = await cluster.call(offset_commit.OffsetCommitRequest("app", topics=[topic]))
+    assert not any(partition.error_code for partition in response.topics[0].partitions), response
 
 
 async def _open_transaction(cluster):
@@ -218,9 +223,8 @@ def _by_time(line):
 
 
 def _streams_scenario(line):
-    setup = (*ORDERS, reset("consumer-groups", "app", 1))
-    other = Colleague("OffsetFetch", reset("consumer-groups", "app", 3))
-    return Scenario(line, other, setup, start_streams_group)
+    other = Colleague("OffsetFetch", reset("streams-groups", "app", 3))
+    return Scenario(line, other, ORDERS, start_streams_group)
 
 
 def _reassignment(subcommand, arguments, other=OTHER_MOVE, given=SPREAD, before=()):
