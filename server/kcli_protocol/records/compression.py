@@ -7,9 +7,10 @@ Source: KIP-110 (zstd), KIP-390 (levels), the LZ4 frame format 1.6, snappy-java'
 """
 
 import struct
-from collections.abc import Iterator, Sequence
+import zlib
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 from kcli_protocol.buffers import Buffer
@@ -34,6 +35,8 @@ SEPARATOR = bytes.fromhex("c1f58e3b9d07e4a662d9b0fa")
 # With fewer or larger parts, copying them would cost more than the calls.
 _MIN_JOINED_PARTS = 8
 _SMALL_PART_BYTES = 4096
+_SMALL_GZIP_BYTES = 1024  # below this size, zlib is faster than cramjam, which takes longer to set up
+_GZIP_FORMAT = 16 + zlib.MAX_WBITS
 
 _int = struct.Struct(">i")
 _word = struct.Struct("<I")
@@ -67,10 +70,10 @@ def decompress(codec: int, data: Buffer, limit: int = MAX_DECOMPRESSED_BYTES) ->
     """Decompress `data`. Raises CorruptData, or TooLarge if the result exceeds `limit` bytes."""
     if codec == NONE:
         return bytes(data)
+    if codec == SNAPPY:
+        return _unsnappy(data, limit)
     import cramjam
 
-    if codec == SNAPPY:
-        return _unsnappy(cramjam.snappy, bytes(data), limit)
     library = {GZIP: cramjam.gzip, LZ4: cramjam.lz4, ZSTD: cramjam.zstd}.get(codec)
     if library is None:
         raise CorruptData(f"unknown compression type id {codec}")
@@ -101,8 +104,13 @@ def decompress_all(codec: int, parts: Sequence[Buffer], limit: int) -> Iterator[
     call, so small parts are joined with a frame that contains SEPARATOR, at which the result is split. The first part
     shows whether they are small.
     """
+    decompress_part: Callable[[Buffer, int], bytes] = partial(decompress, codec)
+    if codec == GZIP:
+        decompress_part = _gunzip
+    elif codec == SNAPPY:
+        decompress_part = _unsnappy
     for index, part in enumerate(parts):
-        result = decompress(codec, part, limit)
+        result = decompress_part(part, limit)
         limit -= len(result)
         yield result
         if index == 0 and codec in (LZ4, ZSTD) and len(parts) >= _MIN_JOINED_PARTS and len(result) < _SMALL_PART_BYTES:
@@ -111,6 +119,16 @@ def decompress_all(codec: int, parts: Sequence[Buffer], limit: int) -> Iterator[
                 if len(results) == len(parts) - 1:
                     yield from results
                     return
+
+
+def _gunzip(data: Buffer, limit: int) -> bytes:
+    if len(data) < _SMALL_GZIP_BYTES:
+        decompressor = zlib.decompressobj(_GZIP_FORMAT)
+        with suppress(zlib.error):  # `decompress` reports it
+            result = decompressor.decompress(data)
+            if decompressor.eof and not decompressor.unused_data and len(result) <= limit:
+                return result
+    return decompress(GZIP, data, limit)
 
 
 @cache
@@ -146,10 +164,11 @@ def _snappy(library: Any, data: Buffer) -> bytes:
     return bytes(out)
 
 
-def _unsnappy(library: Any, data: bytes, limit: int) -> bytes:
+def _unsnappy(compressed: Buffer, limit: int) -> bytes:
+    data = bytes(compressed)
     if not data.startswith(_XERIAL):
-        return _unsnappy_block(library, data, limit)
-    out = bytearray()
+        return _unsnappy_block(data, limit)
+    blocks = []
     at = len(_XERIAL_HEADER)
     while at < len(data):
         if at + 4 > len(data):
@@ -158,19 +177,19 @@ def _unsnappy(library: Any, data: bytes, limit: int) -> bytes:
         at += 4
         if not 0 <= size <= len(data) - at:
             raise CorruptData(f"a snappy block of {size} bytes does not fit")
-        out += _unsnappy_block(library, data[at : at + size], limit - len(out))
+        blocks.append(_unsnappy_block(data[at : at + size], limit))
+        limit -= len(blocks[-1])
         at += size
-    return bytes(out)
+    return b"".join(blocks)
 
 
-def _unsnappy_block(library: Any, block: bytes, limit: int) -> bytes:
+def _unsnappy_block(block: bytes, limit: int) -> bytes:
     import cramjam
 
     try:
-        size = library.decompress_raw_len(block)
-        if size > limit:
+        if cramjam.snappy.decompress_raw_len(block) > limit:
             raise TooLarge(limit)
-        return bytes(library.decompress_raw(block))
+        return bytes(cramjam.snappy.decompress_raw(block))
     except cramjam.DecompressionError as error:
         raise CorruptData(str(error)) from error
 

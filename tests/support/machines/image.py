@@ -49,7 +49,7 @@ echo ready
 exec sleep infinity
 """
 # The packages with programs that python:3-slim and the Dockerfile have, apart from those that Debian requires.
-SLIM_PACKAGES = "adduser|apt$|ca-certificates$|gpgv|netcat-openbsd|openssl|python3|sqv"
+SLIM_PACKAGES = "adduser|apt$|binutils|ca-certificates$|cpp|gcc|gpgv|netcat-openbsd|openssl|python3|sqv"
 # $1: a new stage's directory; $2: the interpreter; $3: SLIM_PACKAGES.
 # The script removes files that the base image does not have.
 STAGE = """

@@ -2,6 +2,8 @@
 
 import gzip
 import struct
+from collections.abc import Callable
+from functools import partial
 
 import cramjam
 import pytest
@@ -112,3 +114,17 @@ def test_a_corrupt_part_or_too_much_data_fails_all_parts(codec: int) -> None:
         list(compression.decompress_all(codec, parts, 199))
     with pytest.raises(compression.CorruptData):
         list(compression.decompress_all(codec, [*parts, b"not compressed", *parts], 1 << 20))
+
+
+@pytest.mark.parametrize("codec", [1, 2])
+def test_small_parts_have_the_same_results_and_errors_together_and_alone(codec: int) -> None:
+    def outcome(decompress: Callable[[], object]) -> object:
+        try:
+            return decompress()
+        except Rejected as error:
+            return error.message
+
+    data = compression.compress(codec, b"records " * 9)
+    for part, limit in [(data, 72), (data, 71), (data[:-1], 99), (data[:-1] + b"x", 99), (data * 2, 999), (b"", 99)]:
+        together = outcome(partial(next, compression.decompress_all(codec, [part], limit)))
+        assert together == outcome(partial(compression.decompress, codec, part, limit))

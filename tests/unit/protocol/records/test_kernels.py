@@ -110,9 +110,11 @@ def test_all_fields_are_printed(loaded: Kernels) -> None:
     record = loaded.record
     data = build.build([Record(0, 1000, b"key", None), Record(0, 0, None, b"value")], base_offset=9)
     pieces = [record.OFFSET, b" ", record.TIMESTAMP, b" ", record.KEY_SIZE, record.KEY, record.VALUE_SIZE, record.VALUE]
-    assert record.RecordReader(data).format([*pieces, b"\n"], b"~", 9, 11) == b"9 1000 3key-1~\n10 0 -1~5value\n"
-    assert [record.RecordReader(data).format(pieces, b"", *offsets) for offsets in ((10, 11), (9, 10))] == [None] * 2
-    assert record.RecordReader(build.build([Record(0, -1, None, None)])).format(pieces, b"", 0, 1) is None
+    assert record.RecordReader(data).format([*pieces, b"\n"], b"~", None, 9, 11) == b"9 1000 3key-1~\n10 0 -1~5value\n"
+    assert [record.RecordReader(data).format(pieces, b"", None, *offsets) for offsets in ((10, 11), (9, 10))] == [
+        None
+    ] * 2
+    assert record.RecordReader(build.build([Record(0, -1, None, None)])).format(pieces, b"", None, 0, 1) is None
 
 
 def test_a_reader_counts_what_it_has_read(loaded: Kernels) -> None:
