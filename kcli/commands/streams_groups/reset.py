@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 
 from kcli.changes.execution import NoPrompt
 from kcli.client.admin import Admin
+from kcli.client.model import TopicPartition
 from kcli.client.model.groups import DEAD, EMPTY
 from kcli.client.model.streams import StreamsGroup
 from kcli.command_line import confirmation, prompts
@@ -56,9 +57,13 @@ class StreamsGroupReset(GroupReset):
                 for name, offsets in self.committed.items()
             }
         partitions = reset_scope.partitions_of_topics(self.admin, self.request.topic)
-        lacking = [name for name, offsets in self.committed.items() if not offsets.keys() >= {*partitions}]
+        lacking = [name for name in self.committed if not all(self._reads(name, partition) for partition in partitions)]
         self.notes += [render.Note(f"One or more topics are not part of the group '{name}'.") for name in lacking]
         return {name: () if name in lacking else partitions for name in self.committed}
+
+    def _reads(self, name: str, partition: TopicPartition) -> bool:
+        """Kafka's tool requires a committed offset, but no other tool can set the first one."""
+        return partition in self.committed[name] or partition.topic in self._inactive[name].sources
 
     def preview(self, resets: Resets) -> list[str]:
         return [*super().preview(resets), *(f"deletes the topic {topic}" for topic in self._internal.names)]
