@@ -10,6 +10,7 @@ import socket
 import ssl
 import time
 from collections.abc import Callable
+from email.utils import parsedate_to_datetime
 from functools import partial
 from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection
 from typing import Any, NamedTuple
@@ -72,8 +73,15 @@ def send_request(
 
 
 def _retry_after_s(response: HTTPError) -> int | None:
-    seconds = response.headers.get("Retry-After", "").strip()
-    return int(seconds) if re.fullmatch(r"[0-9]{1,9}", seconds) else None
+    """Read seconds or a date. A date is compared with the server's own, since the two clocks may differ."""
+    retry_after = response.headers.get("Retry-After", "").strip()
+    if re.fullmatch(r"[0-9]{1,9}", retry_after):
+        return int(retry_after)
+    try:
+        wait = parsedate_to_datetime(retry_after) - parsedate_to_datetime(response.headers.get("Date", ""))
+    except (ValueError, TypeError, OverflowError):  # TypeError: only one of the dates has a time zone
+        return None
+    return max(0, int(wait.total_seconds()))
 
 
 class _NamedProxy(ProxyHandler):

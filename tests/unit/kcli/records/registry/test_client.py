@@ -32,7 +32,7 @@ def serving(*responses):
             requests.append((self.path, self.headers.get("Authorization")))
             response = remaining.pop(0)
             status, body, *headers = response(self.headers) if callable(response) else response
-            self.send_response(status)
+            self.send_response_only(status)
             for header in headers:
                 self.send_header(*header)
             self.end_headers()
@@ -148,6 +148,14 @@ def test_a_request_waits_as_long_as_a_busy_registry_asks(responses, pauses_s):
     with serving(*responses, STRING) as (url, _):
         assert RegistryClient({URL: url}, sleep=slept_s.append).schema_by_id(1).text == '"string"'
     assert slept_s == pauses_s
+
+
+def test_a_busy_registry_may_name_a_date():
+    slept_s = []
+    response = (*busy("Sat, 31 Jan 2026 12:00:15 GMT"), ("Date", "Sat, 31 Jan 2026 12:00:00 GMT"))
+    with serving(response, STRING) as (url, _):
+        RegistryClient({URL: url}, sleep=slept_s.append).schema_by_id(1)
+    assert slept_s == [15]
 
 
 def test_a_request_waits_at_most_20_seconds_in_all():
