@@ -98,10 +98,13 @@ class LineSplitter:
             self._rest.append(piece)
             self._rest_size += len(piece)
         if self._rest_size > self._max_line:
+            advice = "Put each record on its own line, or specify what separates them with --delimiter."
+            if self._delimiter != b"\n":
+                advice = "Check that --delimiter is what separates the records."
             raise Failure(
                 f"Line {self._line_count + 1} has no end after {self._max_line} bytes, "
                 f"and max.request.size is {self._max_request} bytes",
-                "Put each record on its own line, or specify what separates them with --delimiter.",
+                advice,
             )
 
     def _strip_byte_order_mark(self, piece: bytes) -> bytes:

@@ -82,6 +82,12 @@ def test_unknown_line_ending_is_rejected() -> None:
         LineSplitter("cr")
 
 
+def test_an_endless_line_casts_doubt_on_the_delimiter():
+    with pytest.raises(Failure) as raised:
+        LineSplitter(None, b";", max_request=1).feed(bytes(17 << 20))
+    assert raised.value.advice == "Check that --delimiter is what separates the records."
+
+
 def test_an_endless_line_is_rejected_soon_after_the_largest_record():
     splitter = LineSplitter(None, max_request=1 << 20)
     assert splitter.feed(b"first\nsecond\n") == [b"first", b"second"]
