@@ -1,5 +1,6 @@
 """Recognizes what tools such as jq do to JSON: they sort names, round numbers to doubles, and print 10.0 as 10."""
 
+import re
 from collections import defaultdict
 from collections.abc import Iterator
 from decimal import Decimal
@@ -9,6 +10,7 @@ from kcli.records.serialization import JsonValue
 from kcli.text import exact_json
 
 FIRST_INEXACT_INTEGER = 1 << 53  # from here on, several integers share a double
+_LONG_DIGITS = re.compile(rb"(?<![0-9])[0-9]{16,40}(?![0-9])")
 
 
 def is_unedited(value: JsonValue, printed: JsonValue) -> bool:
@@ -30,6 +32,16 @@ def large_integers(value: JsonValue) -> list[int]:
 def may_be_rounded(integer: int) -> bool:
     """Return whether a large integer is a usual text of its double."""
     return integer in _texts_of_double(Decimal(integer))
+
+
+def rounded_in_text(text: bytes) -> set[int]:
+    """Return the large integers of a text that may have been rounded, without their signs."""
+    integers = map(int, _LONG_DIGITS.findall(text))
+    return {integer for integer in integers if integer >= FIRST_INEXACT_INTEGER and may_be_rounded(integer)}
+
+
+def strings(value: JsonValue) -> list[str]:
+    return [leaf for leaf in _leaves(value) if isinstance(leaf, str)]
 
 
 class Restoration:
@@ -69,10 +81,14 @@ class Restoration:
 
 
 def _numbers(value: JsonValue) -> Iterator[float]:
+    return filter(_is_number, _leaves(value))
+
+
+def _leaves(value: JsonValue) -> Iterator[JsonValue]:
     if isinstance(value, dict | list):
         for item in value.values() if isinstance(value, dict) else value:
-            yield from _numbers(item)
-    elif _is_number(value):
+            yield from _leaves(item)
+    else:
         yield value
 
 

@@ -1460,6 +1460,14 @@ RECORD_FORMATS = (
         tests=("tests/unit/kcli/commands/console_producer/test_rounded_numbers.py",),
     ),
     GuardBug(
+        name="a-rounded-id-becomes-a-key",
+        file="kcli/commands/console_producer/schema_check.py",
+        old="if copies := self._rounded_in_texts(record, fields):",
+        new="if copies := set():",
+        harm="the producer stores a key that was made of a rounded id",
+        tests=("tests/unit/kcli/commands/console_producer/test_rounded_numbers.py",),
+    ),
+    GuardBug(
         name="an-edit-revives-a-tombstone",
         file="kcli/commands/console_producer/schema_check.py",
         old="raise _tombstone_with_value(fields, number)",

@@ -153,6 +153,46 @@ def test_a_conversion_rejects_rounded_numbers_but_not_a_number_that_looks_so(tmp
         assert (json.loads(data[5:])["id"], "may have been rounded" in warning) == (ROUNDED_ID, True)
 
 
+COPIES = [
+    {"key": ROUNDED_ID},
+    {"key": f"order-{ROUNDED_ID}"},
+    {"headers": {"id": str(ROUNDED_ID)}},
+    {"value_decoded": ORDER | {"id": ROUNDED_ID, "note": str(ROUNDED_ID)}},
+]
+
+
+@pytest.mark.parametrize("copy", COPIES)
+@pytest.mark.parametrize("name", ["avro ID", "json ID", "json", "msgpack"])
+def test_a_copy_of_a_rounded_number_is_sent_only_without_the_checksum(name, copy, tmp_path):
+    way = Way(name, tmp_path)
+    line = with_fields(through_jq(way.line(ORDER)), **copy)
+    with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID} in value_decoded was rounded, .* has a copy of it"):
+        way.produced(line)
+    assert way.produced(with_fields(line, value_checksum=None))[0]
+
+
+def test_a_copy_of_a_rounded_number_gets_one_warning_with_a_schema_file(tmp_path):
+    line = with_fields(through_jq(Way("file", tmp_path).line(ORDER)), key=ROUNDED_ID)
+    _, (warning,) = produced_records([line, line], "")
+    assert f"{ROUNDED_ID} may have been rounded, as by jq, and copied from value_decoded" in warning
+
+
+@pytest.mark.parametrize("order_id", [ID, ROUNDED_ID, 2**60])
+@pytest.mark.parametrize("name", ["avro ID", "json ID", "json", "msgpack"])
+def test_a_key_with_the_exact_id_is_no_rounded_copy(name, order_id, tmp_path):
+    way = Way(name, tmp_path)
+    line = with_fields(through_jq(way.line(ORDER | {"id": order_id})), key=str(order_id))
+    (sent,), warnings = produced_records([line], "", way.registry_url)
+    assert (sent.key, warnings) == (b"%d" % order_id, [])
+
+
+def test_no_advice_sends_a_value_that_jq_has_parsed_and_rounded(tmp_path):
+    line = through_jq(Way("json", tmp_path).line(ORDER))
+    with pytest.raises(Failure, match=f"value was edited, and {ROUNDED_ID} in it may have been rounded") as raised:
+        produced_records([with_fields(line, value=json.dumps({"id": ROUNDED_ID, "note": "new"}))], "")
+    assert raised.value.advice.startswith("Edit value_decoded instead")
+
+
 def test_a_long_key_and_a_long_fraction_keep_their_digits():
     record = Record(0, 0, ID.to_bytes(8), b'{"n":1,"rate":0.10000000000000000001}', ())
     (line,) = consumed_lines([record], key_format=Format("long"), value_format=Format("json"))
