@@ -33,8 +33,8 @@ class FormerLeaderCluster(Cluster):
     async def start_with_former_leader(self, seed=1, brokers=2, cut_off=1, trace=no_trace):
         """Cut off the brokers 1 to `cut_off` at offset 10 of orders-0. Then let the log grow, and the group commit."""
         await self.start(more_brokers=brokers - 1, seed=seed, trace=trace)
-        await self._create("orders", [FORMER_LEADER, 0])
-        await self._create("__consumer_offsets", [0])
+        await self.create("orders", [FORMER_LEADER, 0])
+        await self.create("__consumer_offsets", [0])
         self.topics.logs[ORDERS] = []
         await self.topics.append(ORDERS, 10)
         await asyncio.sleep(1)  # for the follower's high watermark
@@ -60,7 +60,7 @@ class FormerLeaderCluster(Cluster):
         response = await client.call(ApiKey.PRODUCE, ProduceRequest(None, 1, 5000, [topic]))
         assert response.responses[0].partition_responses[0].error_code == ErrorCode.NONE
 
-    async def _create(self, name, replicas):
+    async def create(self, name, replicas):
         topic = CreatableTopic(name, -1, -1, [CreatableReplicaAssignment(0, replicas)])
         response = await self._call(ApiKey.CREATE_TOPICS, 5, CreateTopicsRequest([topic], 5000))
         assert response.topics[0].error_code == ErrorCode.NONE

@@ -100,7 +100,8 @@ class Cluster:
 
     async def commit(self, offset, epoch, partitions=(T0,)):
         """Commit as another client."""
-        await self.consume(CLASSIC, "none", timeout_ms=100)  # creates __consumer_offsets
+        if "__consumer_offsets" not in self.nodes[0].broker.image.topics:
+            await self.consume(CLASSIC, "none", timeout_ms=100)  # which creates it
         offsets, origins = dict.fromkeys(partitions, offset), dict.fromkeys(partitions, OffsetOrigin(epoch=epoch))
         request = group_requests.offset_commit_request(GroupConfig("g"), group_requests.MemberEpoch(), offsets, origins)
         assert not any(group_requests.commit_errors(await self._call(ApiKey.OFFSET_COMMIT, 9, request)).values())

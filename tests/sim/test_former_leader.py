@@ -69,3 +69,15 @@ async def test_a_broker_that_is_down_stops_counting_when_the_controller_has_fenc
     cluster.nodes.crash(bystander, power=True)
     member = await cluster.consume(CLASSIC, "t", timeout_ms=50_000, until_end=True)
     assert (member.exit_code, member.lines) == (0, cluster.log("t")[4:])
+
+
+async def test_a_broker_that_still_has_an_earlier_topic_of_that_name_confirms_nothing():
+    cluster = await FormerLeaderCluster().start(more_brokers=1)
+    await cluster.create("__consumer_offsets", [0])
+    cluster.nodes.network.cut("node0", "node1")
+    await cluster.topics.delete("t")
+    await cluster.create("t", [0])
+    await asyncio.sleep(1)  # for the coordinator's metadata
+    await cluster.commit(0, epoch=77)
+    member = await cluster.consume(CLASSIC, "t", timeout_ms=4_000)
+    assert f"{DOUBT.format('t-0', 1)}; waiting for a newer leader" in member.notices

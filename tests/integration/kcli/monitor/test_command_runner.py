@@ -12,6 +12,7 @@ from kcli.monitor.forms.targets import Target
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from tests.support.fake_brokers.scripted import SILENCE, ScriptedBroker
 from tests.support.waiting import until
+from tests.support.workloads.clients import create_topic
 
 HELP = FormCommand(("topics", "--help"), Target("the cluster"), question="Run it?")
 CLUSTER = MonitoredCluster("x", Connection((("localhost", 1),), {}), ("--context", "x"), connect)
@@ -40,6 +41,19 @@ def test_only_a_confirmed_command_runs_and_is_logged(tmp_path: Path) -> None:
     assert confirmed.status.output.startswith("Usage: kcli topics")
     assert [(entry["id"], entry["user"], entry["event"]) for entry in log.commands("cluster")] == [("2", "ann", "done")]
     assert (log.commands("another"), polls) == ([], ["poll"])
+
+
+def test_a_command_asks_the_page_even_if_the_monitor_runs_with_ci_set(broker, tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("CI", "true")
+    topic = create_topic(broker.bootstrap, partitions=1)
+    host, _, port = broker.bootstrap.rpartition(":")
+    cluster = CLUSTER._replace(connection=Connection(((host, int(port)),), {}))
+    command = FormCommand(("topics", "--alter", "--topic", f"{topic}.*", "--partitions", "2"), Target("the topics"))
+    audited = AuditedCommand("1", "ann", "127.0.0.1", "cluster", "kcli topics --alter")
+    change = CommandRunner(AuditLog(str(tmp_path)), list).start(command, audited, cluster)
+    until(lambda: change.status.question, 60, "the question")
+    assert "--yes" not in change.status.output
+    assert reply_to_prompt(change, yes=False) == "declined"
 
 
 def test_nothing_runs_if_the_audit_log_cannot_be_written(tmp_path: Path) -> None:
