@@ -12,7 +12,7 @@ from kcli.commands.copy.duplicates import DuplicateSearch, Findings, HashTable, 
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.serialization import framing
-from kcli_protocol.records.batch import Record
+from kcli_protocol.records.batch import CRC_FROM, HEADER_SIZE, Record, crc32c
 from kcli_protocol.records.build import build
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.open_ranges import opened
@@ -24,7 +24,9 @@ def record(timestamp: int, value: bytes | None = b"v", key: bytes | None = None,
     return Record(offset, timestamp, key, value)
 
 
-def search(originals: Sequence[Record], present: Sequence[Record], *, is_compacted=False, **options) -> Findings:
+def search(
+    originals: Sequence[Record], present: Sequence[Record | bytes], *, is_compacted=False, **options
+) -> Findings:
     """Each record gets its own batch, and each batch of the source its own fetch."""
     with (
         LogCluster({"from": 1, "to": 1}) as cluster,
@@ -32,8 +34,13 @@ def search(originals: Sequence[Record], present: Sequence[Record], *, is_compact
         opened(cluster) as target,
     ):
         for topic, records in (("from", originals), ("to", present)):
+            log = cluster.logs[topic, 0]
             for stored in records:
-                cluster.logs[topic, 0].append(build([stored]))
+                if isinstance(stored, bytes):  # a corrupt batch of one record, which the log would reject
+                    log.batches.append((log.end, stored))
+                    log.end += 1
+                else:
+                    log.append(build([stored]))
         named = NamedCluster(Connection((cluster.nodes[0].address,), {}), ())
         finder = DuplicateSearch(source, target, named, RecordFilter(), False, False, None, ReadProgressBar())
         ranges, logs = (side.resolve(side.partitions([topic])) for side, topic in ((source, "from"), (target, "to")))
@@ -64,6 +71,23 @@ def test_a_duplicate_does_not_hide_a_newer_value_after_it() -> None:
     present = [record(1, b"same", b"ann"), record(3, b"new", b"bob")]
     assert search(originals, present, is_compacted=True) == (COPIED.duplicates, render.has_newer_values("to", 1))
     assert search(originals, present) == COPIED
+
+
+@pytest.mark.parametrize("has_valid_crc", [False, True])
+def test_a_corrupt_batch_of_the_target_may_hide_duplicates(has_valid_crc: bool) -> None:
+    data = bytearray(build([record(5)]))
+    data[HEADER_SIZE] = 0x7E  # the length of its record
+    if has_valid_crc:
+        data[CRC_FROM - 4 : CRC_FROM] = crc32c(data[CRC_FROM:]).to_bytes(4)
+    findings = search([record(-1, b"new")], [bytes(data)])
+    assert findings == Findings(render.may_have_copies("to", render.TARGET_CORRUPT))
+
+
+def test_the_search_ends_at_the_first_duplicate() -> None:
+    searched = []
+    observing = RecordFilter(key=b"k", on_chunk=lambda chunk: searched.append(chunk.start))
+    originals = [record(timestamp, key=b"k") for timestamp in range(20)]
+    assert (search(originals, originals[:1], filter=observing), searched) == (COPIED, [0])
 
 
 def test_only_selected_records_count() -> None:
