@@ -224,3 +224,12 @@ def test_an_edit_is_never_hidden_by_an_earlier_build(tmp_path: Path, name: str) 
     with open(tmp_path / sources.name / "records" / name, "a") as source:
         source.write("# an edit\n")
     assert imported_file().endswith("record_kernel.py")
+
+
+def test_batches_are_split_and_get_other_bodies(loaded: Kernels) -> None:
+    first, second = batch_of(raw_record()), batch_of(raw_record(content=b"\1" + varint(300) + bytes(301)))
+    assert loaded.batch.split_batches(first + second, True) == [first, second]
+    assert loaded.batch.skip_batches(first + second + second[:-1]) == (len(first), len(first + second))
+    bodies = loaded.batch.split_batches(first + second, False)
+    swapped = loaded.batch.with_bodies(first + second, reversed(bodies))
+    assert [record.value for record in loaded.record.RecordReader(swapped)] == [bytes(300), None]

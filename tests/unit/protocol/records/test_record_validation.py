@@ -64,7 +64,7 @@ def check_timestamps(timestamps, header_name="name"):
     return check_records(data, batch.header(data), times=(NOW - 20, NOW + 10))
 
 
-@pytest.mark.parametrize("header_name", ["name", "\udcff"], ids=["compiled reader", "own reader"])
+@pytest.mark.parametrize("header_name", ["name", "\udcff"], ids=["UTF-8", "not UTF-8"])
 @pytest.mark.parametrize("timestamps", [(NOW, NOW + 10, NOW), (NOW - 20, NOW), (-1, -1), (NOW, -1), (-1, NOW)])
 def test_the_largest_timestamp_of_accepted_records_is_returned(timestamps, header_name):
     assert check_timestamps(timestamps, header_name) == max(timestamps)
@@ -111,7 +111,7 @@ def test_record_validation_ignores_the_base_offset_sent_by_the_client() -> None:
 
 @pytest.mark.parametrize("seed", seeds(8, thorough=20))
 def test_validation_accepts_exactly_the_batches_that_can_be_decoded(seed: int) -> None:
-    """With random bytes changed, the compiled reader and `body` agree on which batches are corrupt."""
+    """With random bytes changed, the check and the reader agree on which batches are corrupt."""
     rng = Random(seed)
     sizes = [rng.choice((0, 3, 70, 9_000)) for _ in range(rng.randrange(1, 90))]
     records = [
