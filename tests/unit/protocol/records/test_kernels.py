@@ -233,3 +233,14 @@ def test_batches_are_split_and_get_other_bodies(loaded: Kernels) -> None:
     bodies = loaded.batch.split_batches(first + second, False)
     swapped = loaded.batch.with_bodies(first + second, reversed(bodies))
     assert [record.value for record in loaded.record.RecordReader(swapped)] == [bytes(300), None]
+
+
+def test_long_numbers_are_regular_and_only_huge_timestamps_are_not_printed(loaded: Kernels) -> None:
+    record = loaded.record
+    assert record.RecordReader(batch_of(raw_record(time_delta=1 << 30))).regular_offsets() == range(1)
+    assert record.RecordReader(batch_of(raw_record(1 << 62))).format([record.TIMESTAMP], b"", None, 0, 1) is None
+
+
+def test_the_bytes_of_keys_and_values_are_counted(loaded: Kernels) -> None:
+    data = build.build([Record(0, 0, b"key", None), Record(0, 0, None, b"value")])
+    assert loaded.record.record_bytes(loaded.record.RecordReader(data)) == 8
