@@ -171,14 +171,17 @@ def test_reassignment_adopts_and_finally_clears_a_throttle_set_by_kafkas_tool(st
 
 
 def test_a_batch_whose_replicas_do_not_fit_into_a_list_is_rejected_with_advice_that_works(story, ann):
-    story.topic("t", *[(0, 1, 2)] * 2000, megabytes=0)
-    targets = [(1, 2, 3)] * 2000
-    for line in ("execute PLAN", "execute PLAN --dry-run", f"apply PLAN {APPLY} --batch-size 2000"):
+    story.topic("t", (0,), (0,), megabytes=0)
+    # This list has room for one more replica.
+    story.cluster.configs["topic", "t"][LEADERS] = ",".join(f"{index}:0" for index in range(1000, 5680))
+    standing = story.configs()
+    targets = [(1,), (1,)]
+    for line in ("execute PLAN", "execute PLAN --dry-run", f"apply PLAN {APPLY}"):
         output = "".join(ann(f"{line} --throttle 1MB", t=targets, exit_code=1))
         assert "Topic t cannot list so many throttled replicas" in output
-    assert (story.configs(), story.cluster.moving, story.ann.entries()) == ({}, {}, [])
-    ann(f"apply PLAN {APPLY} --batch-size 1000 --throttle 1MB", t=targets)
-    assert (story.configs(), story.replicas("t")) == ({}, targets)
+    assert (story.configs(), story.cluster.moving, story.ann.entries()) == (standing, {}, [])
+    ann(f"apply PLAN {APPLY} --batch-size 1 --throttle 1MB", t=targets)
+    assert (story.configs(), story.replicas("t")) == (standing, targets)
 
 
 def test_reassignment_does_not_start_if_the_cluster_rejects_throttles(story):
