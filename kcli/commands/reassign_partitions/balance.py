@@ -115,7 +115,7 @@ class BalanceRequest(NamedTuple):
         )
         if not restriction:
             yield from obstacles.expansion_costs(comparison)
-        yield from obstacles.missed_goals(comparison.after, restriction or None, leaders_only=self.leaders_only)
+        yield from obstacles.missed_goals(comparison, restriction or None, leaders_only=self.leaders_only)
 
 
 def _parse_brokers(context: click.Context, parameter: click.Parameter, texts: tuple[str, ...]) -> frozenset[int]:

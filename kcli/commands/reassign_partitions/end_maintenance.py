@@ -119,6 +119,9 @@ def _occupied_directories(admin: Admin, places: Cordons) -> dict[tuple[int, str]
                 f"Warning: cannot check whether the directory on broker {broker} is empty: {directories.message}"
             )
             continue
+        paths = [directory.path for directory in directories]
+        if missing := sorted({*places[broker]}.difference(paths)):
+            print_message(f"Broker {broker} has no log directory {few_of(missing)}. It has {few_of(sorted(paths))}.")
         for directory in directories:
             if directory.path in places[broker] and directory.replicas:
                 occupied[broker, directory.path] = sorted(stored.topic_partition for stored in directory.replicas)

@@ -35,13 +35,15 @@ class Batch(NamedTuple):
     """Manifest changes of one execution step, which are sent to the cluster together.
 
     `validate_only` is set only for the steps in the resource type's `validated_steps`. `warn` receives what the
-    responses reveal about the changes.
+    responses reveal about the changes. `pending_factors` are the topics whose replication factor an earlier step has
+    yet to change.
     """
 
     changes: Sequence[Change]
     credentials: Credentials
     validate_only: bool = False
     warn: Callable[[str], None] = lambda _: None
+    pending_factors: frozenset[str] = frozenset()
 
     @property
     def step(self) -> Step:

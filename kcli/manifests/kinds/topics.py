@@ -177,7 +177,8 @@ class Topics(ConfigsKind):
         if batch.step == Step.ADD_PARTITIONS:
             counts = {change.resource.name: int(str(change.new[PARTITIONS])) for change in changes}
             assignments = None
-            if placement := placement_of(admin, counts.keys()):
+            # The plan for a new factor has checked the rule, which the present factor may not fit.
+            if placement := placement_of(admin, counts.keys() - batch.pending_factors):
                 assignments = placement.place_partitions(admin.describe_topics([*placement.rules]), counts)
             responses = admin.create_partitions(counts, assignments, validate_only=validate_only)
             return rejections_of(changes, [responses[name] for name in counts])

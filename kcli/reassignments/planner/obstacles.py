@@ -11,7 +11,7 @@ from kcli.reassignments.planner.balancing import copyable_partitions, reorderabl
 from kcli.reassignments.planner.balancing.assignment import NEGLIGIBLE_BYTES
 from kcli.reassignments.planner.balancing.expansion import NEW_BROKER
 from kcli.reassignments.planner.balancing.skew import Overload
-from kcli.reassignments.planner.comparison import Balance, Comparison
+from kcli.reassignments.planner.comparison import Comparison
 from kcli.reassignments.rules.broker_health import brokers_text, problem_sentences
 from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
 from kcli.text.units import format_size
@@ -126,11 +126,12 @@ def held_by_successor(layout: ReplicaLayout, leaving: Collection[int], successor
         yield f"Broker {successor} already has {_partitions(shared)}, so other brokers get these replicas."
 
 
-def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: bool = False) -> Iterator[str]:
+def missed_goals(comparison: Comparison, restriction: str | None, *, leaders_only: bool = False) -> Iterator[str]:
     """Yield sentences about why a cluster remains unbalanced after a plan.
 
     restriction  the options that have limited the plan, if there are any
     """
+    balance = comparison.after
     if balance.skew is None:
         return
     advice = restriction and f"A plan without {restriction} may do better."
@@ -149,10 +150,26 @@ def missed_goals(balance: Balance, restriction: str | None, *, leaders_only: boo
     for overload in balance.skew.overloads:
         if (overload.load == LEADER_TRAFFIC or not leaders_only) and not _is_doubtful(overload, balance.layout):
             causes.setdefault(overload.partition, overload)
-    yield from (_overload_text(overload, advice) for overload in causes.values())
+    for overload in causes.values():
+        if _is_caused_by_spread(overload, comparison):
+            yield (
+                f"Broker {overload.broker} rises to {overload.ratio:.2f} times its fair share of data "
+                f"({format_size(overload.share)}), because named topics are spread by count, not by disk usage. "
+                f"To leave it unchanged, add --exclude-brokers {overload.broker}."
+            )
+        else:
+            yield _overload_text(overload, advice)
     if balance.skew.uneven_leaders and not causes:
         topics = few_of(balance.skew.uneven_leaders, most=MAX_NAMED)
         yield f"The leaders of {topics} remain unbalanced. {advice or 'Even disks and even traffic come first.'}"
+
+
+def _is_caused_by_spread(overload: Overload, comparison: Comparison) -> bool:
+    """Whether a plan for named topics itself takes a disk notably further above its share."""
+    before, after = comparison
+    if overload.load != "disk" or not after.layout.policy.spread or before.skew is None:
+        return False
+    return overload.ratio > max(1, before.skew.disk_ratios.get(overload.broker, 0)) + _NOTABLE
 
 
 def _is_doubtful(overload: Overload, layout: ReplicaLayout) -> bool:

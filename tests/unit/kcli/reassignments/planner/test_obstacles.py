@@ -28,7 +28,7 @@ def test_a_partition_within_its_share_is_not_blamed_for_unbalanced_leaders():
         TopicPartition("orders", partition): 300_000 for partition in range(6)
     }
     layout = ReplicaLayout(brokers, dict.fromkeys(rates, (0, 1, 2)), dict.fromkeys(rates, 0), rates=rates)
-    assert [*missed_goals(compare(layout, layout.after(balance(layout))).after, None)] == [
+    assert [*missed_goals(compare(layout, layout.after(balance(layout))), None)] == [
         "The leaders of orders remain unbalanced. Even disks and even traffic come first."
     ]
 
@@ -39,7 +39,7 @@ def test_the_table_and_the_sentence_give_the_same_ratio_for_little_traffic():
     replicas = {partition: (partition.partition,) for partition in rates}
     layout = ReplicaLayout(brokers, replicas, dict.fromkeys(rates, 0), rates=rates)
     comparison = compare(layout, layout)
-    assert "remains at 1.33 times" in " ".join(missed_goals(comparison.after, None))
+    assert "remains at 1.33 times" in " ".join(missed_goals(comparison, None))
     assert preview_data(estimate_effects(layout, {}), comparison, [])["skew"]["after"]["leaderTraffic"] == 1.333
 
 
@@ -48,7 +48,7 @@ def advice_for(topic, sizes):
     brokers = {broker: Broker(broker, "", 0, None) for broker in range(3)}
     partitions = {TopicPartition(topic, index): (index % 3,) for index in range(len(sizes))}
     layout = ReplicaLayout(brokers, partitions, dict(zip(partitions, sizes, strict=True)))
-    return " ".join(missed_goals(compare(layout, layout.after(balance(layout))).after, None))
+    return " ".join(missed_goals(compare(layout, layout.after(balance(layout))), None))
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_an_overload_is_not_reported_if_sampled_rates_may_make_up_for_it():
     orders, load = TopicPartition("orders", 0), TopicPartition("load", 0)
     rates = {orders: 100_000, load: 100_000}
     layout = ReplicaLayout(brokers, {orders: (0,), load: (1,)}, rates=rates, sampled=frozenset({load}))
-    assert [*missed_goals(compare(layout, layout).after, None)] == []
+    assert [*missed_goals(compare(layout, layout), None)] == []
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 
 from kcli.client.model import Broker, TopicPartition
 from kcli.reassignments.model import Disk, Moves, PlacementRule, ReplicaLayout, Replicas
-from kcli.reassignments.planner import balancing, topic_spread
+from kcli.reassignments.planner import balancing, obstacles, topic_spread
 from kcli.reassignments.planner.balance_scope import BalanceScope
 from kcli.reassignments.planner.comparison import compare
 from kcli.reassignments.planner.replica_placement import apply_rules, set_replication_factor, with_rules
@@ -201,3 +201,12 @@ def test_a_plan_that_spreads_another_topic_much_less_evenly_gets_a_warning() -> 
     assert warnings("0:12 1:21 2:34 3:43 4:13") == []
     assert warnings("0:12 1:21 2:34 3:41 4:13") == []
     assert warnings("0:12 1:21 2:31 3:41 4:12") == ["the replicas of t would be spread less evenly than now"]
+
+
+@pytest.mark.parametrize(("capacity", "is_blamed"), [(10 * GB, True), (100 * GB, False)])
+def test_the_preview_says_that_the_spread_overloads_a_small_disk(capacity: int, is_blamed: bool) -> None:
+    layout = with_disks(text("0:12 1:23 2:31 3:12 4:23 5:31"), 4, 4, 4, 0)
+    layout = layout._replace(disks={**layout.disks, 4: Disk(capacity, capacity)})
+    advice = " ".join(obstacles.missed_goals(compare(layout, layout.after(balancing.balance(layout))), "--topic"))
+    assert ("--exclude-brokers 4" in advice) == is_blamed
+    assert "Add partitions" not in advice
