@@ -94,6 +94,7 @@ def test_an_opened_record_stays_in_sight_while_live_records_arrive(editor, clust
 def test_a_double_click_opens_one_dialog(editor, topic: str) -> None:
     editor.go("records", name=topic)
     editor.main.get_by_role("button", name="Produce record").dblclick()
+    expect(editor.dialog).to_be_visible()
     editor.fill({"Value": "once"})
     editor.change("Preview")
 

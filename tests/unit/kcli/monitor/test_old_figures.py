@@ -114,6 +114,12 @@ def test_a_group_has_missed_the_records_that_were_deleted_since_the_last_poll(sc
     assert (details["lag"], [notice[:30] for notice in details["notices"]]) == (405, ["Group g has missed 500 records"])
 
 
+def test_a_group_keeps_the_polled_age_if_its_records_cannot_be_read_again(script, endpoints):
+    polled_age = endpoints.poll_loop.current_state().groups[0].lag_ms
+    script.world.read_records = lambda places, **_: dict.fromkeys(places, BrokerError(ErrorCode.KAFKA_STORAGE_ERROR))
+    assert endpoints.group({"name": "g"})["lagSeconds"] == polled_age / 1000
+
+
 def test_the_overview_lists_the_largest_lag_first_and_not_the_oldest(script, endpoints):
     script("log quiet 0 0 3 1600000000000 1000\ngroup old Classic consumer Empty\ncommit old quiet 0 0")
     endpoints.poll_loop.run_once()
