@@ -48,11 +48,12 @@ def topics_of(node, line):
 
 
 def test_the_list_has_the_rates_of_the_last_hour_unless_markers_or_timestamps_hide_them(node):
-    for name in ("list-small", "list-large", "list-paid", "list-ahead", "list-empty"):
+    for name in ("list-small", "list-large", "list-paid", "list-ahead", "list-backfill", "list-empty"):
         create_topic(node.bootstrap, name)
     producer = producer_of(node)
     fill_two_hours(producer, "list-small", bytes(100), step_ms=500)
     fill_two_hours(producer, "list-large", bytes(1000))
+    producer.produce("list-backfill", b"", timestamp=wall_clock_ms() - 2 * HOUR_MS)
     producer.produce("list-ahead", b"", timestamp=wall_clock_ms() + HOUR_MS // 2)
     assert producer.flush(WAIT_S) == 0
     transactional = producer_of(node, transactional_id="traffic")
@@ -71,6 +72,7 @@ def test_the_list_has_the_rates_of_the_last_hour_unless_markers_or_timestamps_hi
         "list-small": (pytest.approx(2, rel=0.05), []),
         "list-paid": (None, ["transactions"]),
         "list-ahead": (None, ["future timestamps"]),
+        "list-backfill": (None, ["idle or backfilled"]),
         "list-empty": (0, []),
     }
 

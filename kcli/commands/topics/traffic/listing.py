@@ -12,10 +12,14 @@ class TrafficListing:
         self._topics = traffic.topics
         self._totals = {topic: topic_traffic.total() for topic, topic_traffic in traffic.topics.items()}
 
-    def sort_key(self, topic: str) -> tuple[float, float, float]:
-        """Order by bytes. A topic whose bytes are unknown still comes before the idle topics, if it gets records."""
+    def sort_key(self, topic: str) -> tuple[float, float, float, int]:
+        """Order by bytes. A topic whose bytes are unknown still comes before the idle topics, if it gets records.
+
+        The rest are ordered by size, since a large one may have been backfilled.
+        """
         total = self._totals[topic]
-        return total.bytes.best_bound, total.records.best_bound, total.current or 0
+        size = sum(log.sample.size or 0 for log in self._topics[topic].logs.values())
+        return total.bytes.best_bound, total.records.best_bound, total.current or 0, size
 
     def columns(self) -> ExtraColumns:
         return ExtraColumns(

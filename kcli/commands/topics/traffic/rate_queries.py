@@ -26,6 +26,7 @@ SAMPLE_MS = 2000
 # The least time that is allowed for a lookup to reach its broker.
 MIN_LOOKUP_MS = 250
 REMOTE_STORAGE = "remote.storage.enable"
+TIMESTAMP_TYPE = "message.timestamp.type"
 Logs = dict[TopicPartition, Log]
 
 
@@ -59,8 +60,7 @@ def query_traffic(admin: Admin, described: Collection[Topic], since_ms: int) -> 
     topics = {}
     for topic, covered in periods.items():
         topic_logs = _of_topic(logs, topic, indexes[topic])
-        partitions = dict.fromkeys(indexes[topic], Rates())
-        partitions.update((index, rates.partition_rates(log, covered, sample_ms)) for index, log in topic_logs.items())
+        partitions = dict.fromkeys(indexes[topic], Rates()) | rates.topic_rates(topic_logs, covered, sample_ms)
         is_shortened = covered.start_ms > period.start_ms + period.slack_ms
         topics[topic] = TopicTraffic(covered, is_shortened, partitions, topic_logs)
     failures = (*unknown.error_lines(real_failures(admin, failed)), *unknown.unread_configs(config_errors))
@@ -153,31 +153,32 @@ def _times_to_check(log: Log, period: Period, now_ms: int) -> dict[str, int]:
 
 
 def _add_storage(admin: Admin, logs: Logs) -> dict[str, BrokerError]:
-    """Add the configs to the logs with records in the period, and return the errors of those that are unknown."""
-    resources = [ConfigResource("topic", topic) for topic in sorted({topic for topic, _ in _active(logs)})]
+    """Add the configs to the logs that have ever had records, and return the errors of those that are unknown."""
+    used = [partition for partition, log in logs.items() if log.later.end]
+    resources = [ConfigResource("topic", topic) for topic in sorted({topic for topic, _ in used})]
     try:
-        responses = admin.describe_configs(resources, [POLICY, REMOTE_STORAGE]) if resources else {}
+        responses = admin.describe_configs(resources, [POLICY, REMOTE_STORAGE, TIMESTAMP_TYPE]) if resources else {}
     except BrokerError as error:
         responses = dict.fromkeys(resources, error)
     storages = {}
     for resource, configs in successes(responses).items():
         values = {config.name: config.value or "" for config in configs}
-        storages[resource.name] = Storage("compact" in values.get(POLICY, ""), values.get(REMOTE_STORAGE) == "true")
-    for partition in _active(logs):
+        storages[resource.name] = Storage(
+            is_compacted="compact" in values.get(POLICY, ""),
+            is_tiered=values.get(REMOTE_STORAGE) == "true",
+            has_append_times=values.get(TIMESTAMP_TYPE) == "LogAppendTime",
+        )
+    for partition in used:
         logs[partition] = logs[partition]._replace(storage=storages.get(partition.topic))
     return real_failures(admin, {resource.name: error for resource, error in broker_errors(responses).items()})
 
 
 def _add_producers(admin: Admin, logs: Logs) -> None:
     """Add the producers to the logs with records in the period. That needs Kafka 2.8, and the Read permission."""
-    active = _active(logs)
+    active = [partition for partition, log in logs.items() if log.first]
     try:
         producers = successes(admin.describe_producers(active)) if active else {}
     except BrokerError:  # the rates then have the caveat UNKNOWN_PRODUCERS
         producers = {}
     for partition in active:
         logs[partition] = logs[partition]._replace(producers=producers.get(partition))
-
-
-def _active(logs: Logs) -> Collection[TopicPartition]:
-    return [partition for partition, log in logs.items() if log.first]

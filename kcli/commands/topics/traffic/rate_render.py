@@ -12,6 +12,7 @@ HEADINGS = ("RECORDS/S", "BYTES/S")
 HOT = "hot"
 EXPLANATIONS = {
     Caveat.OLD_TIMESTAMPS: "New records have timestamps of the past.",
+    Caveat.IDLE_OR_BACKFILLED: "All timestamps are older than the period. Kafka does not report when records arrived.",
     Caveat.FUTURE_TIMESTAMPS: "A record's timestamp is ahead of this machine's clock.",
     Caveat.UNORDERED_TIMESTAMPS: "Many records after the period's first one are no newer than it.",
     Caveat.DELETED: "Records of the period may have been deleted.",
@@ -68,8 +69,8 @@ def _last(period: Period) -> str:
 
 def notes(period: Period, caveats: Iterable[Caveat], *, has_shorter_periods: bool = False) -> list[str]:
     """Say what the rates are based on, and explain the caveats that the table mentions."""
-    exception = " or of the time in STATUS" if has_shorter_periods else ""
-    basis = f"Rates are means of the {_last(period)}{exception}, by the records' timestamps."
+    exception = ", or in the time in STATUS" if has_shorter_periods else ""
+    basis = f"Rates count only the records with a timestamp in the {_last(period)}{exception}."
     lines = labelled_lines("", f"{basis} BYTES/S is an estimate for one replica, after compression.")
     mentioned = set(caveats)
     for caveat, explanation in EXPLANATIONS.items():

@@ -35,6 +35,7 @@ class Caveat(StrEnum):
 
     NO_RESPONSE = "no response"
     OLD_TIMESTAMPS = "old timestamps"
+    IDLE_OR_BACKFILLED = "idle or backfilled"
     FUTURE_TIMESTAMPS = "future timestamps"
     UNORDERED_TIMESTAMPS = "unordered timestamps"
     DELETED = "records deleted"
@@ -75,6 +76,7 @@ class Storage(NamedTuple):
 
     is_compacted: bool
     is_tiered: bool
+    has_append_times: bool
 
 
 class Log(NamedTuple):
@@ -91,7 +93,7 @@ class Log(NamedTuple):
     sample: LogSample
     later: LogSample
     first: LogPosition | None
-    storage: Storage | None = Storage(is_compacted=False, is_tiered=False)
+    storage: Storage | None = Storage(is_compacted=False, is_tiered=False, has_append_times=False)
     producers: Collection[ActiveProducer] | None = ()
     has_old_timestamps: bool = False
     has_future_timestamps: bool = False
@@ -193,10 +195,17 @@ def covered_period(logs: Collection[Log], period: Period) -> Period:
     return period
 
 
-def partition_rates(log: Log, period: Period, sample_ms: int) -> Rates:
-    """Return the rates of a partition in a period. `sample_ms` is the time between the two samples of its log."""
+def topic_rates(logs: Mapping[int, Log], period: Period, sample_ms: int) -> dict[int, Rates]:
+    """Return the rates of a topic's partitions in a period. `sample_ms` is the time between the samples of a log."""
+    is_topic_quiet = not any(log.first or log.growth for log in logs.values())
+    return {
+        index: _partition_rates(log, period, sample_ms, is_topic_quiet=is_topic_quiet) for index, log in logs.items()
+    }
+
+
+def _partition_rates(log: Log, period: Period, sample_ms: int, *, is_topic_quiet: bool) -> Rates:
     per_second = log.offsets * 1000 / period.duration_ms
-    gaps = _reasons_for_more_offsets(log, period)
+    gaps = _reasons_for_more_offsets(log, period, is_topic_quiet=is_topic_quiet)
     excesses = _reasons_for_fewer_offsets(log)
     offsets = Range(0 if excesses else per_second, inf if gaps else per_second)
     markers = _reasons_for_markers(log, period)
@@ -212,7 +221,7 @@ def partition_rates(log: Log, period: Period, sample_ms: int) -> Rates:
     )
 
 
-def _reasons_for_more_offsets(log: Log, period: Period) -> list[Caveat]:
+def _reasons_for_more_offsets(log: Log, period: Period, *, is_topic_quiet: bool) -> list[Caveat]:
     """Return why records before `log.first` may have been produced in the period."""
     if log.has_future_timestamps:  # they would hide old ones
         return [Caveat.FUTURE_TIMESTAMPS]
@@ -227,6 +236,9 @@ def _reasons_for_more_offsets(log: Log, period: Period) -> list[Caveat]:
         return [Caveat.UNKNOWN_CONFIGS]
     if first and log.storage and log.storage.is_compacted:
         return [Caveat.COMPACTED]
+    # A backfill that has just ended leaves the same offsets and timestamps as producers that have stopped long ago.
+    if is_topic_quiet and log.sample.end and not (log.storage and log.storage.has_append_times):
+        return [Caveat.IDLE_OR_BACKFILLED]
     return []
 
 

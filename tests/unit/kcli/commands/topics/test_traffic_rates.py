@@ -148,8 +148,14 @@ def test_a_burst_whose_records_share_a_timestamp_is_not_out_of_order(traffic_of)
     assert traffic_of(SteadyLog(shift_ms=shift_ms, idle_ms=0)).total().records.value == pytest.approx(RATE, rel=0.01)
 
 
-def test_a_log_without_new_records_has_the_rate_zero(traffic_of):
-    assert traffic_of(SteadyLog(first_kept=100, idle_ms=90_000)).total() == Rates(Range(0, 0), Range(0, 0), 0, ())
+def test_a_finished_backfill_does_not_have_the_rate_zero(traffic_of):
+    rates = traffic_of(SteadyLog(shift_ms=lambda offset: -86_400_000, idle_ms=1000)).total()
+    assert rates == Rates(Range(), Range(), 0, (Caveat.IDLE_OR_BACKFILLED,))
+
+
+def test_a_log_without_new_records_has_the_rate_zero_if_the_broker_sets_the_timestamps(traffic_of):
+    log = SteadyLog(first_kept=100, idle_ms=90_000, configs={"message.timestamp.type": "LogAppendTime"})
+    assert traffic_of(log).total() == Rates(Range(0, 0), Range(0, 0), 0, ())
 
 
 def test_transactions_cannot_be_ruled_out_for_longer_than_brokers_remember_producers(traffic_of):
