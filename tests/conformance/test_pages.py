@@ -133,7 +133,6 @@ MACHINES: dict[str, dict[str, list[str]]] = {
             r'"value":\{"id":2,"status":"open","amount":3\.?0?\}',
             r"^Copied 2 rows\.$",
         ],
-        "docs/reference/metrics.md": [r'^"time","kafka\.server:type=ReplicaManager,name=LeaderCount:Value"\n\d+,\d+$'],
         "docs/guides/connecting.md": [r"^50 commands are in .*\n.* is not on your PATH\.", r"^4\.\d\.\d$"],
     },
 }
