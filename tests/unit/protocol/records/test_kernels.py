@@ -244,3 +244,9 @@ def test_long_numbers_are_regular_and_only_huge_timestamps_are_not_printed(loade
 def test_the_bytes_of_keys_and_values_are_counted(loaded: Kernels) -> None:
     data = build.build([Record(0, 0, b"key", None), Record(0, 0, None, b"value")])
     assert loaded.record.record_bytes(loaded.record.RecordReader(data)) == 8
+
+
+def test_a_summary_keeps_the_timestamp_0(loaded: Kernels) -> None:
+    summary = loaded.batch.BatchSummary()
+    summary.add(batch_of(raw_record(), base_ms=0) + batch_of(raw_record(), base_ms=9))
+    assert (summary.first_ms, summary.last_ms) == (0, 9)
