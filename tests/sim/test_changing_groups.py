@@ -280,6 +280,28 @@ async def test_a_member_prints_the_records_that_reach_its_created_topic_before_i
     assert (await member).lines == cluster.log("new")
 
 
+@pytest.mark.parametrize("topic", ["t", "new"], ids=["existing", "created"])
+async def test_a_member_that_may_create_its_topic_does_not_bring_it_back_after_a_deletion(topic):
+    cluster = await Cluster().start()
+    cluster.may_create_topics = True
+    cluster.topics.logs[NEW] = []
+    member = asyncio.ensure_future(cluster.consume({}, topic, timeout_ms=20_000))
+    await after(7, cluster.topics.delete(topic))
+    await after(5, cluster.topics.create(topic, 3))
+    await cluster.topics.append(TopicPartition(topic, 2), 5)
+    assert (await member).lines[-5:] == cluster.log(topic, 2)
+
+
+async def test_a_member_whose_topic_was_deleted_before_its_first_commit_ends_without_an_error_if_the_group_had_one():
+    cluster = await Cluster().start()
+    await cluster.consume({}, "t", max_records=5)
+    member = asyncio.ensure_future(cluster.consume({"auto.commit.interval.ms": "600000"}, "t"))
+    await after(5, cluster.topics.delete("t"))
+    run = await member
+    assert (run.exit_code, len(run.lines)) == (0, 5)
+    assert not [notice for notice in run.notices if "group g" in notice]
+
+
 @manners
 async def test_a_member_whose_topic_was_deleted_ends_without_an_error(manner):
     cluster = await Cluster().start()
