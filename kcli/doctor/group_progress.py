@@ -13,6 +13,7 @@ from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
 from kcli.doctor.plan.consumer_groups import CONSOLE_CONSUMER, OLD_MS
 from kcli.errors import BrokerError
 from kcli.groups import lookup, unread_records
+from kcli.groups.lost_records import first_lost_offsets
 from kcli.groups.plan.stuck import GroupOffsets
 from kcli.groups.plan.unread_records import KnownLog, count_unread
 from kcli.groups.stuck import stuck_partitions
@@ -31,7 +32,10 @@ def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[Gr
         failed.update({name: error for name, error in errors.items() if isinstance(error, BrokerError)})
     committed = {name: offsets for name, offsets in offset_results.items() if not isinstance(offsets, BrokerError)}
     partitions = sorted({partition for offsets in committed.values() for partition in offsets})
-    ends = lookup.list_offsets(admin, partitions, LATEST, failed)
+    end_positions = lookup.list_positions(admin, partitions, LATEST, failed)
+    ends = {partition: position.offset for partition, position in end_positions.items()}
+    commits = [commit for offsets in committed.values() for commit in offsets.items()]
+    lost = first_lost_offsets(admin, commits, end_positions, failed)
     unread_partitions = _unread_partitions(admin, committed, ends, snapshot.now_ms, failed)
     progress = tuple(
         GroupProgress(
@@ -44,6 +48,7 @@ def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[Gr
                 for partition, committed in sorted(offsets.items())
                 if (partition, committed.offset) in unread_partitions
             ),
+            diverged=tuple(partition for partition, commit in sorted(offsets.items()) if (partition, commit) in lost),
         )
         for name, offsets in sorted(committed.items())
     )

@@ -45,6 +45,7 @@ def groups(snapshot: Snapshot) -> Iterator[Finding]:
     stuck = stuck[:MAX_GROUPS]
     for group in stuck:
         yield from _stuck_group(group, snapshot)
+    yield from (_diverged_logs(group) for group in snapshot.groups or () if group.diverged)
     lagging = [group for group in others if group not in stuck and _is_lagging(group)]
     abandoned = [group.group for group in lagging if CONSOLE_CONSUMER.fullmatch(group.group) and not group.members]
     lagging = sorted((group for group in lagging if group.group not in abandoned), key=_by_age)
@@ -90,6 +91,19 @@ def _rebalancing_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
         facts=facts,
         advice=advice,
         commands=(_describe_members(group),),
+    )
+
+
+def _diverged_logs(group: GroupProgress) -> Finding:
+    """The finding is tentative, because a wrong leader epoch looks the same as a loss."""
+    return Finding(
+        check="groups",
+        severity=NOTE,
+        message="Group {group} may have missed records that replaced lost ones before its offset: {partitions}.",
+        facts={"group": Name(group.group), "partitions": partition_names(group.diverged)},
+        advice="A client that commits wrong leader epochs looks the same. To see where the logs diverged:",
+        commands=(("groups", "describe", "--group", group.group),),
+        is_tentative=True,
     )
 
 
