@@ -462,6 +462,22 @@ def test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones(br
     assert [value.decode() for _, _, value, _ in contents(broker, target)] == [target, newer]
 
 
+def test_a_later_run_replaces_no_newer_value_of_another_producer(broker, copy, kcli) -> None:
+    source, target = (create_topic(broker.bootstrap, cleanup_policy="compact") for _ in range(2))
+    line = f"{source} --to-topic {target}"
+    produce(broker.bootstrap, source, [b"first"], key=b"ann", timestamp=hours_ago(2))
+    copy(line)
+    produce(broker.bootstrap, source, [b"correction"], key=b"ann", timestamp=hours_ago(3))
+    produce(broker.bootstrap, target, [b"another key"], key=b"bob")
+    copy(line)
+    produce(broker.bootstrap, source, [b"older"], key=b"ann", timestamp=hours_ago(1))
+    produce(broker.bootstrap, target, [b"newest"], key=b"ann")
+    _, err, code = kcli(f"copy {line}")
+    assert (code, "1 key with values that are at least as new" in err) == (1, True)
+    assert contents(broker, target)[-1][2] == b"newest"
+    assert copy(f"{line} --yes")["result"]["records"] == 1
+
+
 def test_the_guide_keeps_the_order_of_keys_in_a_topic_that_has_grown(broker, copy, tmp_path) -> None:
     fill_table(broker, "quotes", (2, 6))
     direct_target = create_topic(broker.bootstrap, partitions=2)

@@ -219,12 +219,51 @@ def test_a_group_is_not_moved_past_unread_records_that_another_command_has_copie
     source = consumed_topic(broker, 99)
     copy(f"{source} --to-prefix new- --create --until-offset 100")
     line = f"{source} --create --from-offset 100 --groups {source}"
-    assert "up to offset 99 are outside this copy's range" in copy(f"{line} --to-prefix new-", 1)["failed"][0]
+    assert "up to offset 99 are outside this copy's range" in copy(f"{line} --to-prefix new- --yes", 1)["failed"][0]
     copy(f"{line} --to-prefix empty-")
     assert committed(broker, source, f"empty-{source}") == {0: 0}
     commit(broker, source, source, {0: 100})
-    (warning,) = copy(f"{line} --to-prefix new-")["warnings"]
-    assert ("has records of other producers" in warning, committed(broker, source, f"new-{source}")) == (True, {0: 100})
+    (warning,) = copy(f"{line} --to-prefix new- --yes")["warnings"]
+    assert ("other producers may have" in warning, committed(broker, source, f"new-{source}")) == (True, {0: 100})
+
+
+def test_skipping_the_earlier_records_of_a_target_needs_a_confirmation_before_the_copy(broker, copy, kcli) -> None:
+    source, target = consumed_topic(broker, 7), create_topic(broker.bootstrap)
+    produce(broker.bootstrap, target, [b"deleted", b"its own"])
+    delete_records(broker, target, 1)
+    line = f"{source} --to-topic {target} --groups {source}"
+    assert f"see {target}-0 at offset 1." in copy(f"{line} --dry-run")["warnings"][0]
+    _, err, code = kcli(f"copy {line} --allow-duplicates")
+    assert (code, f"Moving {source} skips records" in err, committed(broker, source, target)) == (1, True, {})
+    assert copy(f"{line} --yes")["result"]["recordsOfThisRun"] == 300
+    assert committed(broker, source, target) == {0: 9}
+    assert copy(line)["warnings"] == [], "a repeated command skips nothing"
+
+
+def test_only_a_group_that_would_skip_records_between_two_runs_is_not_moved(broker, copy) -> None:
+    behind = source = consumed_topic(broker, 299)
+    ahead, target = f"{source}-ahead", f"new-{source}"
+    line = f"{source} --to-topic {target} --create"
+    copy(line)
+    produce(broker.bootstrap, target, [b"its own"])
+    produce(broker.bootstrap, source, [b"read", b"unread"])
+    commit(broker, ahead, source, {0: 301})
+    line += f" --groups {behind},{ahead}"
+    (failure,) = copy(line, exit_code=1)["failed"]
+    assert f"see {target}-0 at offset 300." in failure
+    assert [committed(broker, group, target) for group in (behind, ahead)] == [{0: 299}, {}]
+    assert len(copy(f"{line} --yes")["warnings"]) == 1
+    assert committed(broker, ahead, target) == {0: 302}
+
+
+def test_a_running_group_without_commits_is_told_to_stop(broker, kcli) -> None:
+    topic = create_topic(broker.bootstrap)
+    produce(broker.bootstrap, topic, VALUES)
+    configs = {"group.id": topic, "auto.offset.reset": "earliest", "enable.auto.commit": False}
+    with librdkafka_consumer(broker.bootstrap, configs) as member:
+        member.subscribe([topic])
+        until(lambda: member.poll(0.05), WAIT_S, "the member")
+        assert "Stop the consumers" in kcli(f"copy {topic} --to-prefix new- --create --groups {topic}")[1]
 
 
 def test_no_group_is_moved_by_a_copy_that_has_stopped(broker, copy) -> None:
@@ -254,18 +293,24 @@ def test_offsets_that_groups_commit_during_the_copy_are_followed_but_not_overwri
     assert [committed(broker, group, target) for group in (source, other)] == [{0: 303}, {0: 1}]
 
 
-def test_a_group_follows_a_copy_that_version_2_0_has_begun(broker, copy, tmp_path) -> None:
+@pytest.mark.parametrize("others", [0, 1])
+def test_a_group_follows_a_copy_that_version_2_0_has_begun(broker, copy, tmp_path, others: int) -> None:
     source = consumed_topic(broker, 120)
     target = create_topic(broker.bootstrap, message_timestamp_type="LogAppendTime")
-    produce(broker.bootstrap, target, [b"its own"])
+    produce(broker.bootstrap, target, [b"its own"] * others)
     copy(f"{source} --to-topic {target}")
     (path,) = tmp_path.rglob("copy/*.json")
     document = json.loads(path.read_text())
     del document["history"]
     path.write_text(json.dumps(document))
     produce(broker.bootstrap, source, [b"later"])
-    copy(f"{source} --to-topic {target} --groups {source}")
-    assert committed(broker, source, target) == {0: 121}
+    line = f"{source} --to-topic {target} --groups {source}"
+    if others:
+        assert f"see {target}-0 at offset 0." in copy(line, exit_code=1)["failed"][0]
+        assert committed(broker, source, target) == {}
+        line += " --yes"
+    copy(line)
+    assert committed(broker, source, target) == {0: 120 + others}
 
 
 @pytest.mark.long
@@ -296,8 +341,9 @@ def test_groups_follow_when_both_sides_are_compacted_after_the_copy(calls, broke
             kcli(f"copy users --to-topic {target} --create")
         compact("users")
         compact("compacted")
-        for target in ("whole", "compacted"):
-            kcli(f"copy users --to-topic {target} --groups {','.join(groups)}")
+        kcli(f"copy users --to-topic whole --groups {','.join(groups)}")
+        # The last group skips the record that has begun a segment in this target.
+        kcli(f"copy users --to-topic compacted --groups {','.join(groups)} --yes")
         for group, offset in groups.items():
             assert offsets("whole", committed(broker, group, "whole")[0]) == list(range(offset, 21))
             unread = offsets("compacted", committed(broker, group, "compacted")[0])
@@ -360,7 +406,7 @@ def kill_while_copying(broker, line: str, state: Path, rng: Random) -> None:
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(1, 6))])
-def test_groups_read_each_remaining_record_once_after_kills(broker, copy, tmp_path, seed: int) -> None:
+def test_groups_read_each_remaining_record_once_after_kills(broker, copy, kcli, tmp_path, seed: int) -> None:
     """Most records are identical, also those of another producer in the target. Their offsets tell them apart."""
     rng = Random(seed)
     source, target = (create_topic(broker.bootstrap, partitions=2) for _ in range(2))
@@ -384,7 +430,9 @@ def test_groups_read_each_remaining_record_once_after_kills(broker, copy, tmp_pa
     }
     for group, offsets in groups.items():
         commit(broker, group, source, offsets)
-    copy(f"{line} --groups {','.join(groups)}")
+    unconfirmed = json.loads(kcli(f"copy {line} --groups {','.join(groups)} --json")[0] or '{"groups": []}')
+    moved = {group["group"] for group in unconfirmed["groups"] if group["moved"]}
+    copy(f"{line} --groups {','.join(groups)} --yes")
     stored = [consume(broker.bootstrap, target, partition=partition) for partition in range(2)]
     for group, offsets in groups.items():
         positions = committed(broker, group, target)
@@ -393,4 +441,6 @@ def test_groups_read_each_remaining_record_once_after_kills(broker, copy, tmp_pa
             rest = [record for record in stored[partition] if record.offset >= positions[partition]]
             copies = [record.value for record in rest if record.offset not in other_offsets[partition]]
             assert copies == [value for value in unread if b"same" in value or not is_filtered]
+        skips = any(offset < positions[partition] for partition in range(2) for offset in other_offsets[partition])
+        assert not (skips and group in moved)
         assert committed(broker, group, source) == offsets

@@ -113,6 +113,16 @@ def translate(
     return results | pairing.positions_before_all_originals(pending)
 
 
+def last_without_original(originals: Iterable[Original], stored: Iterable[Stored]) -> int | None:
+    """Return the offset of the newest copy that has no original; None if all have one. Both are given newest first.
+
+    This finds the records of other producers where the journal has no producer IDs. It cannot tell them from orphans.
+    """
+    contents = (original.content for original in originals)
+    # Each search continues after the previous match.
+    return next((record.offset for record in stored if record.is_copy and record.content not in contents), None)
+
+
 class _Pairing:
     """Walks backwards through a target partition. "Next" is the oldest pair so far, and at first the copy's end."""
 

@@ -1,4 +1,4 @@
-"""Finds what a copy without a journal would duplicate or overwrite, by comparing every record that it selects.
+"""Finds what a copy would duplicate or overwrite, by comparing every record that it selects.
 
 A copy keeps its timestamp or gets a later one, so only the target's records from the oldest selected record on matter.
 No lookup finds that record, since timestamps can be out of order. The search therefore reads the source once, and
@@ -12,6 +12,7 @@ from functools import partial
 from math import inf
 from typing import NamedTuple
 
+from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.clock import wall_clock_ms
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.commands.copy import contents, render
@@ -133,6 +134,7 @@ class DuplicateSearch(NamedTuple):
     changes_ids        whether a copied record can have other schema IDs than its original
     allows_duplicates  whether only newer values matter
     rate               the limit in bytes per second
+    own_producers      the producers of earlier runs, whose records in the target are ignored
     """
 
     source: RangeSource
@@ -143,6 +145,7 @@ class DuplicateSearch(NamedTuple):
     allows_duplicates: bool
     rate: int | None
     bar: ReadProgressBar
+    own_producers: frozenset[int] = frozenset()
 
     def search(self, ranges: Sequence[OffsetRange], logs: Sequence[OffsetRange], *, is_compacted: bool) -> Findings:
         """Return the risks of copying `ranges` to the topic whose partitions have the offsets `logs`."""
@@ -231,8 +234,17 @@ class _TargetReader:
                 if max(self._bytes, self._index.size) > MAX_BYTES:
                     raise _CannotCompare(render.too_much_to_compare(MAX_BYTES))
                 records = list(contents.candidates(chunk, RecordFilter()))
-                self._index.add(records, has_append_time=chunk.has_append_time)
+                self._index.add(self._without_own(records, chunk), has_append_time=chunk.has_append_time)
                 if len(records) < chunk.count:
                     raise _CannotCompare(render.TARGET_CORRUPT)
             if corrupt:
                 raise _CannotCompare(render.TARGET_CORRUPT)
+
+    def _without_own(self, records: Sequence[FastRecord], chunk: FetchedChunk) -> Sequence[FastRecord]:
+        if not self._search.own_producers:
+            return records
+        own_offsets = set[int]()
+        for batch in chunk.batches():
+            if batch.head.producer_id in self._search.own_producers:
+                own_offsets.update(range(batch.head.base_offset, batch.head.last_offset + 1))
+        return [record for record in records if record.offset not in own_offsets]

@@ -1,7 +1,8 @@
 """`kcli copy --groups`: checks the groups before a copy, and commits their offsets in the target after it."""
 
 from collections import Counter, defaultdict
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import chain
 
 from kcli.changes.execution import Change, NoPrompt, execute_change
 from kcli.changes.resources import topic_ids
@@ -24,6 +25,7 @@ from kcli.printing import print_message
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import LATEST
 
 # A group's offsets by source partition. None: it has committed only in other partitions of the topic.
 SourceOffsets = Mapping[TopicPartition, CommittedOffset | None]
@@ -45,6 +47,8 @@ class GroupMove:
     """Moves consumer groups to the copy of `partitions`. It never changes their offsets in the source.
 
     The constructor reads the groups on both sides, and raises Failure if one is unknown or cannot be read.
+
+    may_skip  whether a group may be moved past records that other producers have written among the copies
     """
 
     def __init__(
@@ -54,13 +58,16 @@ class GroupMove:
         source_admin: Admin,
         target_admin: Admin,
         finder: PositionFinder,
+        *,
+        may_skip: bool,
     ) -> None:
         self._groups = groups
         self._partitions = partitions
         self._source_admin = source_admin
         self._target_admin = target_admin
         self._finder = finder
-        self._topics_with_other_records = set[str]()
+        self._may_skip = may_skip
+        self._warnings = list[str]()
         self._resources = CommittedOffsets(target_admin, finder.target_cluster.connection)
         self._active_before = self._active_groups()
         self._offsets = self._source_offsets()
@@ -108,11 +115,40 @@ class GroupMove:
             translations = self._finder.translate(committed, earlier)
         overwritten = defaultdict[str, list[TopicPartition]](list)
         for (group, tp), target_offset in existing.items():
-            positions = translations[tp].positions if tp in translations else {}
+            positions = translations.get(tp, {})
             position = positions.get(_offset(self._offsets[group][tp]))
             if not isinstance(position, Position) or position.offset != target_offset:
                 overwritten[group].append(self._finder.target_of(tp))
         return [render.overwrites(group, partitions) for group, partitions in overwritten.items()]
+
+    def skipped_older_records(self, earlier: CopyState | None, existing_topics: Collection[str]) -> list[str]:
+        """Return a sentence for each group that would skip records from before the first copy. Raises Failure."""
+        finder = self._finder
+        targets = [target for target in map(finder.target_of, self._partitions) if target.topic in existing_topics]
+        with finder.target_cluster.named_in_failures():
+            starts = finder.target.offsets(dict.fromkeys(targets, LATEST))
+        if earlier:
+            starts |= {target: history.start for target, history in earlier.history.targets.items()}
+        spans = {
+            group: [self._unread(group, tp, starts[tp]) for tp in map(finder.target_of, offsets) if tp in starts]
+            for group, offsets in self._offsets.items()
+        }
+        others = finder.other_records({*chain(*spans.values())}, ())
+        return [f"{sentence} {render.USE_EMPTY_TOPIC}" for sentence in _skips(spans, others).values()]
+
+    def _skipped_among_copies(self, results: Iterable[GroupResult], state: CopyState) -> dict[str, str]:
+        """Return a sentence for each group that would skip other records after the first copy. Raises Failure."""
+        spans = defaultdict[str, list[OffsetRange]](list)
+        for group, moves, _ in results:
+            for move in moves:
+                target = self._finder.target_of(move.partition)
+                span = self._unread(group, target, move.target_offset or 0)
+                spans[group].append(span._replace(start=max(span.start, state.history.targets[target].start)))
+        return _skips(spans, self._finder.others_among_copies({*chain(*spans.values())}, state))
+
+    def _unread(self, group: str, target: TopicPartition, end: int) -> OffsetRange:
+        """Return the offsets of a target partition before `end` that a group has not read there."""
+        return OffsetRange(*target, _offset(self._target_offsets[group].get(target)), end)
 
     def commit(self, report: Report, state: CopyState) -> Report:
         """Commit the offsets of each group whose positions are all exact, and add the results to the copy's report."""
@@ -123,10 +159,9 @@ class GroupMove:
                 results = self._commit(state)
             except Failure as failure:
                 results = [GroupResult(group, (), suggestions.failure_text(failure)) for group in self._groups]
-        warnings = [render.other_records(topic) for topic in sorted(self._topics_with_other_records)]
-        for warning in warnings:
+        for warning in self._warnings:
             print_message(warning)
-        report = render.with_groups(report, results, warnings, dry_run=False)
+        report = render.with_groups(report, results, self._warnings, dry_run=False)
         if self._resources.entry is None:
             return report
         cluster = suggestions.without_implied(suggestions.printable_options(self._finder.target_cluster.options))
@@ -145,6 +180,11 @@ class GroupMove:
                 committed[tp].add(_offset(offset))
         translations = finder.translate(committed, state)
         results = {group: _result(group, offsets, translations) for group, offsets in source_offsets.items()}
+        for group, sentence in self._skipped_among_copies(results.values(), state).items():
+            if self._may_skip:
+                self._warnings.append(sentence)
+            else:
+                results[group] = GroupResult(group, (), f"{sentence}\n{render.USE_EMPTY_TOPIC} {render.SKIP_ANYWAY}")
         for group, problem in self._changed_groups(source_offsets).items():
             results[group] = GroupResult(group, (), f"{problem}\n{render.STOP_CONSUMERS}")
         previous = dict[GroupPartition, CommittedOffset | None]()
@@ -158,8 +198,6 @@ class GroupMove:
                     original = source_offsets[group][move.partition] or CommittedOffset(0)
                     previous[group, target] = current
                     new[group, target] = original.without_epoch()._replace(offset=move.target_offset)
-                if translations[move.partition].has_other_records:
-                    self._topics_with_other_records.add(target.topic)
         with finder.target_cluster.named_in_failures():
             change = Change(self._resources, previous, new, "copy", ids, is_derived=True)
             errors = execute_change(change, NoPrompt.CONFIRMED)
@@ -211,6 +249,8 @@ class GroupMove:
             topics = {tp.topic for tp in committed}
             offsets[group] = {tp: committed.get(tp) for tp in self._partitions if tp.topic in topics}
             if not offsets[group]:
+                # Its members may not have committed yet.
+                self.require_inactive()
                 raise ConfigurationError(*render.no_offsets(group, sorted(self._finder.names)))
         return offsets
 
@@ -228,11 +268,20 @@ def _offset(committed: CommittedOffset | None) -> int:
     return committed.offset if committed else 0
 
 
+def _skips(spans: Mapping[str, Sequence[OffsetRange]], others: Mapping[OffsetRange, int]) -> dict[str, str]:
+    """Return a sentence for each group whose spans have records of other producers."""
+    sentences = dict[str, str]()
+    for group, parts in spans.items():
+        if skipped := {span.topic_partition: others[span] for span in parts if span in others}:
+            sentences[group] = render.skips(group, skipped)
+    return sentences
+
+
 def _result(group: str, offsets: SourceOffsets, translations: Mapping[TopicPartition, Translation]) -> GroupResult:
     moves = []
     unknown = dict[TopicPartition, NoPosition]()
     for tp, committed in offsets.items():
-        position = translations[tp].positions[_offset(committed)]
+        position = translations[tp][_offset(committed)]
         if isinstance(position, Position):
             moves.append(PartitionMove(tp, committed and committed.offset, position.offset, position.backlog))
         else:

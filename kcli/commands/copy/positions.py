@@ -23,6 +23,7 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 Entry = TypeVar("Entry")
 Configs = Mapping[str, Mapping[str, str | None]]  # by topic
+Translation = Mapping[int, Position | NoPosition]  # by committed offset
 
 # The offsets of one read. The first one is made for all partitions at once, and suffices for groups without a backlog.
 FIRST_WINDOW = 100
@@ -65,16 +66,6 @@ def _window(log: OffsetRange, size: int) -> OffsetRange:
     return log._replace(start=max(log.start, log.end - size))
 
 
-class Translation(NamedTuple):
-    """The positions of a source partition's committed offsets.
-
-    has_other_records  whether other producers are known to have written to the target before its last copy
-    """
-
-    positions: Mapping[int, Position | NoPosition]
-    has_other_records: bool
-
-
 class PositionFinder(NamedTuple):
     """Translates committed offsets for a copy that keeps its partitions.
 
@@ -100,15 +91,68 @@ class PositionFinder(NamedTuple):
         self, committed: Mapping[TopicPartition, Collection[int]], state: CopyState
     ) -> dict[TopicPartition, Translation]:
         """Return the positions of the committed offsets of each source partition. Raises Failure."""
-        starts = self.source.offsets(dict.fromkeys(committed, EARLIEST))
-        ends = self.source.offsets(dict.fromkeys(committed, LATEST), committed=False)
+        return {
+            tp: pair.translate(committed[tp], originals, stored)
+            for tp, pair, originals, stored in self._read_pairs(committed, state)
+        }
+
+    def other_records(self, spans: Collection[OffsetRange], producer_ids: Collection[int]) -> dict[OffsetRange, int]:
+        """Return the offset of a record that none of these producers wrote, for each span of the target that has one.
+
+        Raises Failure.
+        """
+        found = dict[OffsetRange, int]()
+        for tp, pending in _by_partition(span for span in spans if span.length > 0).items():
+            whole = OffsetRange(*tp, min(span.start for span in pending), max(span.end for span in pending))
+            with self.target_cluster.named_in_failures():
+                existing = self.target.existing_parts([whole])
+            others = (batch for batch in self._read_target(existing) if batch.head.producer_id not in producer_ids)
+            for offset in _offsets_of(others):
+                found |= {span: offset for span in pending if span.start <= offset < span.end}
+                pending = [span for span in pending if span not in found and offset < span.end]
+                if not pending:
+                    break
+        return found
+
+    def others_among_copies(self, spans: Collection[OffsetRange], state: CopyState) -> dict[OffsetRange, int]:
+        """Like `other_records`, for spans between the start of the copy and its last record. Raises Failure."""
+        found = dict[OffsetRange, int]()
+        tracked = dict[OffsetRange, OffsetRange]()
+        untracked = list[OffsetRange]()
+        for span in spans:
+            history = state.history.targets[span.topic_partition]
+            start = max(history.start, history.untracked_end)
+            written = state.written.get(span.topic_partition)
+            if written and written.offset - start != history.records:
+                tracked[span] = span._replace(start=max(span.start, start))
+            if span.start < min(span.end, history.untracked_end):
+                untracked.append(span)
+        others = self.other_records(tracked.values(), state.history.producer_ids)
+        by_target = _by_partition(untracked)
+        sources = [tp for tp in state.remaining if self.target_of(tp) in by_target]
+        for tp, _, originals, stored in self._read_pairs(sources, state):
+            parts = by_target[self.target_of(tp)]
+            end = max(span.end for span in parts)
+            offset = alignment.last_without_original(originals, (record for record in stored if record.offset < end))
+            if offset is not None:
+                found |= {span: min(offset, span.end - 1) for span in parts if span.start <= offset}
+        return found | {span: others[part] for span, part in tracked.items() if part in others}
+
+    def _read_pairs(
+        self, partitions: Collection[TopicPartition], state: CopyState
+    ) -> Iterator[tuple[TopicPartition, "_PartitionPair", Iterator[Original], Iterator[Stored]]]:
+        """Yield the records of each source partition and of its target, newest first. Raises Failure."""
+        if not partitions:
+            return
+        starts = self.source.offsets(dict.fromkeys(partitions, EARLIEST))
+        ends = self.source.offsets(dict.fromkeys(partitions, LATEST), committed=False)
         with self.target_cluster.named_in_failures():
-            target_logs = self.target.resolve([self.target_of(tp) for tp in committed])
+            target_logs = self.target.resolve([self.target_of(tp) for tp in partitions])
         ranges = _by_partition(state.history.ranges)
         left = _by_partition(state.history.left)
         pairs = {
             tp: _PartitionPair(self, state, OffsetRange(*tp, starts[tp], ends[tp]), target_log, ranges[tp], left[tp])
-            for tp, target_log in zip(committed, target_logs, strict=True)
+            for tp, target_log in zip(partitions, target_logs, strict=True)
         }
         by_target = {self.target_of(tp): pair for tp, pair in pairs.items()}
         originals = _BackwardReader(
@@ -121,14 +165,11 @@ class PositionFinder(NamedTuple):
             [pair.stored_range for pair in pairs.values()],
             lambda batch: by_target[batch.topic_partition].stored_of(batch),
         )
-        translations = {
-            tp: pair.translate(committed[tp], originals.newest_first(tp), stored.newest_first(self.target_of(tp)))
-            for tp, pair in pairs.items()
-        }
+        for tp, pair in pairs.items():
+            yield tp, pair, originals.newest_first(tp), stored.newest_first(self.target_of(tp))
         self.source.check_unchanged(state.read)
         with self.target_cluster.named_in_failures():
             self.target.check_unchanged(state.written)
-        return translations
 
     def _read_source(self, ranges: Sequence[OffsetRange]) -> Iterator[FetchedBatch]:
         reader = self.source.read(ranges, rate=self.rate)
@@ -222,7 +263,7 @@ class _PartitionPair:
             if isinstance(position, Position):
                 position = position._replace(offset=max(position.offset, self._target_log.start))
             positions[offset] = position
-        return Translation(positions, has_other_records)
+        return positions
 
     def _obstacle(self, committed: int, *, has_other_records: bool) -> NoPosition | None:
         """Return why an offset has no position, if the journal alone shows that."""
@@ -244,6 +285,13 @@ class _PartitionPair:
         record = contents.comparable(stored, changes_ids=self._finder.changes_ids)
         content = contents.content_hash(record, with_timestamp=self._has_timestamps)
         return content, None if record.key is None else hash(record.key)
+
+
+def _offsets_of(batches: Iterable[FetchedBatch]) -> Iterator[int]:
+    for batch in batches:
+        # No consumer can read such a batch.
+        with suppress(Corrupt):
+            yield from (record.offset for record in batch.records())
 
 
 def _by_partition(ranges: Iterable[OffsetRange]) -> Mapping[TopicPartition, list[OffsetRange]]:

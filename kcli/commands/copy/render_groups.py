@@ -17,6 +17,8 @@ INCOMPLETE = "The copy is not complete."
 STOP_CONSUMERS = "Stop the consumers, and run the same command again."
 DRAIN = "Or copy without --groups, and let the groups finish the source before they switch."
 READ_ON = "Let the group consume the source beyond these offsets, stop it, and run the same command again."
+USE_EMPTY_TOPIC = "To avoid that, copy into an empty topic."
+SKIP_ANYWAY = "To skip them, add --yes."
 CAUSES = {
     Cause.AFTER_THE_LOG: "its offset {offset} is beyond the end of the log",
     Cause.NOT_COPIED: "it has not read the record at offset {offset}, which could not be copied",
@@ -95,8 +97,9 @@ def overwrites(group: str, partitions: Sequence[TopicPartition]) -> str:
     )
 
 
-def other_records(topic: str) -> str:
-    return f"{topic} has records of other producers. A moved group skips those before its new offsets."
+def skips(group: str, offsets: Mapping[TopicPartition, int]) -> str:
+    places = few_of([f"{tp} at offset {offset}" for tp, offset in offsets.items()])
+    return f"Moving {group} skips records that other producers may have written to the target: see {places}."
 
 
 def commit_failed(partition: TopicPartition, error: str) -> str:

@@ -408,6 +408,17 @@ KEEPING_DATA = (
         tests=("tests/unit/kcli/commands/copy/test_alignment.py",),
     ),
     GuardBug(
+        name="a-moved-group-skips-other-producers",
+        file="kcli/commands/copy/group_move.py",
+        old="if self._may_skip:",
+        new="if True:",
+        harm="a group never reads what others have written to the target",
+        tests=(
+            "tests/conformance/test_copy_groups.py::"
+            "test_only_a_group_that_would_skip_records_between_two_runs_is_not_moved",
+        ),
+    ),
+    GuardBug(
         name="a-group-with-members-is-moved",
         file="kcli/commands/copy/run.py",
         old="groups.require_inactive()",
