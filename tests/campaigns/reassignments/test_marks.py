@@ -391,3 +391,21 @@ def test_status_counts_the_whole_throttle_of_a_replaced_broker_as_used(story, an
     story.topic("other", (0,))
     story.cluster.configs["topic", "other"][LEADERS] = "*"
     assert ann.data("status")["unusedThrottles"] == {"brokers": [], "topics": ["other"]}
+
+
+def test_a_run_of_2_0_0_is_released_on_a_stopped_broker_once_that_is_back(story, ann, run_of_2_0_0):
+    story.cluster.kill_broker(1)
+    assert "broker 1 was not cleared: it is not alive" in ann("stop --yes", exit_code=1)[1]
+    story.cluster.start_broker(1)
+    ann("unthrottle --leftovers")
+    assert story.configs() == run_of_2_0_0
+
+
+def test_list_advises_a_release_only_on_the_machine_that_has_left_a_throttle(story, ann, bob):
+    story.topic("a", (0,))
+    story.cluster.configs["topic", "a"] |= {LEADERS: "*", FOLLOWERS: "*"}
+    kill_after_start(story, story.ann, a=[(1,)])
+    story.play(10)
+    report = "Throttles are set on brokers 0,1, and no reassignment is in progress.\n"
+    assert bob("list")[1] == report
+    assert ann("list")[1] == f"{report}To clear those that kcli has left behind: kcli reassign unthrottle --leftovers\n"
