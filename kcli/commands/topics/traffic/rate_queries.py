@@ -117,12 +117,13 @@ def _check_timestamps(
     found = successes(results)
     for partition, log in logs.items():
         records = {name: _record(found[partition, time_ms]) for name, time_ms in times[partition].items()}
-        newer = records.get("newer")
+        newer, recent = records.get("newer"), records.get("recent")
         logs[partition] = log._replace(
             first=records.get("first", log.first),
-            has_old_timestamps=bool(log.growth and not records["recent"]),
+            has_old_timestamps=bool(log.growth and not recent),
             has_future_timestamps=records.get("future") is not None,
             tied_records=newer.offset - log.first.offset if log.first and newer and records["much newer"] else 0,
+            late_records=max(0, recent.offset - log.sample.end) if recent else 0,
         )
     # Records that were produced while the lookups were under way only seem to be of the future.
     horizon_ms = wall_clock_ms() + 2 * (wall_clock_ms() - now_ms) + MIN_LOOKUP_MS

@@ -11,7 +11,7 @@ from kcli.text.units import format_duration, format_size
 HEADINGS = ("RECORDS/S", "BYTES/S")
 HOT = "hot"
 EXPLANATIONS = {
-    Caveat.OLD_TIMESTAMPS: "New records have timestamps of the past.",
+    Caveat.OLD_TIMESTAMPS: "New records have timestamps of the past, or have arrived late.",
     Caveat.IDLE_OR_BACKFILLED: "All timestamps are older than the period. Kafka does not report when records arrived.",
     Caveat.FUTURE_TIMESTAMPS: "A record's timestamp is ahead of this machine's clock.",
     Caveat.UNORDERED_TIMESTAMPS: "Many records after the period's first one are no newer than it.",

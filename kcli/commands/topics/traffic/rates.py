@@ -87,6 +87,7 @@ class Log(NamedTuple):
     storage        None if the topic's configs are unknown
     producers      None if they are unknown
     tied_records   the records from `first` on that are no newer than it, if the log continues well after them
+    late_records   the records after `sample` whose timestamps are before the period's end, as after a stall
     """
 
     start: int
@@ -98,11 +99,17 @@ class Log(NamedTuple):
     has_old_timestamps: bool = False
     has_future_timestamps: bool = False
     tied_records: int = 0
+    late_records: int = 0
+
+    @property
+    def period_end(self) -> int:
+        """The offset after the last record of the period."""
+        return self.sample.end + self.late_records
 
     @property
     def offsets(self) -> int:
         """The number of offsets in the period, if the timestamps are right."""
-        return max(0, self.sample.end - self.first.offset) if self.first else 0
+        return max(0, self.period_end - self.first.offset) if self.first else 0
 
     @property
     def growth(self) -> int:
@@ -190,7 +197,7 @@ def covered_period(logs: Collection[Log], period: Period) -> Period:
     if cuts_ms := [first.timestamp_ms for log, first in firsts if log.is_cut]:
         is_long_enough = period.end_ms - max(cuts_ms) >= MIN_RETAINED_MS
         return period._replace(start_ms=max(cuts_ms)) if is_long_enough else period
-    if firsts and all(log.offsets == log.sample.end for log in logs):
+    if firsts and all(log.offsets == log.period_end for log in logs):
         return period._replace(start_ms=min(first.timestamp_ms for _, first in firsts))
     return period
 
@@ -279,7 +286,7 @@ def _bytes_per_offset(log: Log) -> Range:
     if log.storage is None or log.storage.is_compacted or log.storage.is_tiered or log.sample.end <= log.start:
         return Range() if sampled is None else Range(sampled, sampled)
     mean = size / (log.sample.end - log.start)
-    if log.offsets == log.sample.end:
+    if log.offsets == log.period_end:
         return Range(mean, mean)
     if sampled is None:
         return Range(0 if log.start else mean, mean)

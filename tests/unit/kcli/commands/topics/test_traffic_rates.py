@@ -136,6 +136,24 @@ def test_a_rate_that_the_log_does_not_prove_is_a_range_with_a_reason(traffic_of,
     assert rates.records.low <= RATE <= rates.records.high * 1.01
 
 
+class StalledLog(SteadyLog):
+    """A log that gets the records of its last ten seconds only after the first sample, as when a replica was killed."""
+
+    def __init__(self, age_ms):
+        super().__init__(age_ms)
+        self.stall_ms = self.now_ms - 10_000
+        self.recovery_ms = self.now_ms + 1000
+
+    def end(self):
+        return (self.stall_ms - START_MS) // STEP_MS if self.now_ms < self.recovery_ms else super().end()
+
+
+@pytest.mark.parametrize("age_ms", [30_000, 180_000])
+def test_records_that_a_stall_has_held_back_count_in_the_period_of_their_timestamps(traffic_of, age_ms):
+    rates = traffic_of(StalledLog(age_ms)).total()
+    assert (rates.records.value, rates.bytes.value) == pytest.approx((RATE, RATE * RECORD_BYTES), rel=0.03)
+
+
 def test_a_backfill_shows_its_current_rate(traffic_of):
     rates = traffic_of(SteadyLog(shift_ms=lambda offset: -86_400_000)).total()
     assert (rate_render.cells(rates), rate_render.status(rates)) == (("?", "?"), ["old timestamps", "now 50.0/s"])
