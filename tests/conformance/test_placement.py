@@ -41,6 +41,17 @@ def test_new_partitions_follow_the_rules_of_the_context(tmp_path: Path, broker_k
         assert "retention.ms=86400000" in run("topics", "--describe", "--topic", "audit-twin")[0]
         run("topics", "create", "audit-wide", "--replication-factor", "3", exit_code=1)
 
+        run("configs", "alter", "audit-twin", "min.insync.replicas=1")
+        warning = "min.insync.replicas is 2 for audit-twin, with 2 replicas"
+        assert (
+            warning in run("configs", "alter", "audit-twin", "--delete-config", "min.insync.replicas", "--dry-run")[1]
+        )
+        pruning = tmp_path / "pruning.yaml"
+        pruning.write_text("manages: {topics: [audit-twin]}\ntopics: {audit-twin: {retention.ms: 1d}}\n")
+        assert warning in run("manifest", "apply", str(pruning), "--prune", "--dry-run")[0]
+        pruning.write_text(pruning.read_text() + "brokers: {default: {min.insync.replicas: 1}}\n")
+        assert "acks=all" not in run("manifest", "apply", str(pruning), "--prune", "--dry-run")[0]
+
         assert "in violation" in run("topics", "create", "audit-typed", "--replica-assignment", "0:1")[1]
         applied = json.loads(run("manifest", "apply", str(manifest), "--yes", "--json")[0])
         assert applied["misplaced"] == [{"topic": "audit-typed", "partition": 0}]

@@ -12,8 +12,8 @@ from kcli.topics.plan import min_isr
 from kcli.topics.plan.selection import MIN_ISR
 
 
-def warn(admin: Admin, changes: Mapping[ConfigResource, Values], *, dry_run: bool) -> None:
-    """Check the topics whose min.insync.replicas a change sets, or has reset to the default. This never fails."""
+def warn(admin: Admin, changes: Mapping[ConfigResource, Values]) -> None:
+    """Check the topics whose min.insync.replicas a change sets, or resets to the default. This never fails."""
     values = {
         resource.name: None if configs[MIN_ISR] is None else str(configs[MIN_ISR])
         for resource, configs in changes.items()
@@ -21,17 +21,17 @@ def warn(admin: Admin, changes: Mapping[ConfigResource, Values], *, dry_run: boo
     }
     if not values:
         return
-    reset = [ConfigResource("topic", name) for name, value in values.items() if value is None and not dry_run]
+    reset = [ConfigResource("topic", name) for name, value in values.items() if value is None]
     try:
         topics = admin.describe_topics(sorted(values))
         moves = read_moves(admin, topics)
-        responses = admin.describe_configs(reset, [MIN_ISR]) if reset else {}
+        responses = admin.describe_configs(reset, [MIN_ISR], synonyms=True) if reset else {}
     except Failure as failure:
         print_message(f"Warning: {MIN_ISR} was not compared with the replication factor: {failure.message}")
         return
     for resource, configs in responses.items():
         if not isinstance(configs, BrokerError):
-            values[resource.name] = next((config.value for config in configs if config.name == MIN_ISR), None)
+            values[resource.name] = min_isr.inherited(configs)
     replications = [
         min_isr.Replication(topic.name, min(partition_factors(topic, moves), default=0), values[topic.name])
         for topic in topics

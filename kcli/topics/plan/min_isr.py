@@ -4,7 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from kcli.client.model import CreatedTopic, NewTopic
+from kcli.client.model import ConfigEntry, CreatedTopic, NewTopic
 from kcli.errors import few_of
 from kcli.topics.plan.selection import MIN_ISR
 
@@ -21,6 +21,15 @@ def of_created(requested: NewTopic, created: CreatedTopic) -> Replication:
     """Brokers report the defaults of a new topic only to a user who may describe its configs."""
     factor = requested.counts[1] or created.replication_factor
     return Replication(created.name, factor, created.configs.get(MIN_ISR) or requested.configs.get(MIN_ISR))
+
+
+def inherited(configs: Iterable[ConfigEntry]) -> str | None:
+    """Return a topic's min.insync.replicas without its override, from its configs and their synonyms."""
+    for config in configs:
+        for name, value, source, *_ in (config, *config.synonyms):
+            if name == MIN_ISR and source != "DYNAMIC_TOPIC_CONFIG":
+                return value
+    return None
 
 
 def warnings(topics: Iterable[Replication]) -> list[str]:
