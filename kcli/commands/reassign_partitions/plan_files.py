@@ -65,7 +65,7 @@ def _from_plan_on(text: bytes, name: str) -> bytes:
         if PROPOSAL_HEADING in text:
             print_message(f"Using the plan with which {name} begins, not the proposal below it.")
     elif text.count(PROPOSAL_HEADING) == 1:
-        print_message(f"{name} has the whole output of generate. Using the proposal, not the current assignment.")
+        print_message(f"{name} has output of generate. Using the proposal, not the current assignment.")
         return text.partition(PROPOSAL_HEADING)[2]
     return text
 

@@ -75,7 +75,7 @@ def reasons(spreads: Sequence[TopicSpread], comparison: Comparison, explain_limi
         found_reasons = set[str | None]()
         if _width(counts.replicas) > 1:
             found_reasons.add(_reason_for_replicas(topic, counts.replicas, comparison.before.layout, skew))
-        if _width(counts.leaders) > 1:
+        if _width(counts.leaders) > 1 and counts.leaders != counts.replicas:
             found_reasons.add(_reason_for_leaders(topic, counts, layout))
         for reason in sorted(found_reasons, key=str):
             topics_by_reason[reason].append(topic)

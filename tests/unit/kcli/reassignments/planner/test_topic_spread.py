@@ -178,6 +178,7 @@ def test_a_pattern_for_all_topics_names_none(expression: str | None, excluded: t
         (text("0:12 1:21 2:34 3:43 4:12"), None),
         (text("0:12 1:21"), "the command's limit"),
         (text("0:12 1:12 2:34 3:34"), "the command's limit"),
+        (text("0:1 1:1 2:2"), "the command's limit"),
         (with_disks(text("0:12 1:23 2:31"), 50, 50, 50, 90), "no further replica goes to broker 4, where"),
         (text("0:12 1:31 2:41", "1a 2b 3b 4b"), "each partition is spread over the racks"),
         (text("0:12 1:23 2:31 3:41 4:23").with_policy(excluded=frozenset({4})), "it has replicas on broker 4"),
