@@ -26,7 +26,7 @@ def of_created(requested: NewTopic, created: CreatedTopic) -> Replication:
 def inherited(configs: Iterable[ConfigEntry]) -> str | None:
     """Return a topic's min.insync.replicas without its override, from its configs and their synonyms."""
     for config in configs:
-        for name, value, source, *_ in (config, *config.synonyms):
+        for name, value, source in ((config.name, config.value, config.source), *config.synonyms):
             if name == MIN_ISR and source != "DYNAMIC_TOPIC_CONFIG":
                 return value
     return None
