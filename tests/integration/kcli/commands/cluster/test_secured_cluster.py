@@ -43,6 +43,17 @@ def test_secured_cluster_requires_authentication_and_acls(directory: Path) -> No
     )
 
 
+def test_a_member_that_may_not_create_its_topic_waits_for_it(directory: Path) -> None:
+    assert kcli("cluster", "user", "reader", "--dir", str(directory)).returncode == 0
+    acl = ["--allow-principal", "User:reader", "--consumer", "--topic", "later", "--group", "g"]
+    assert run(directory, "admin", "acls", "--add", *acl)[0] == 0
+    member = ["console-consumer", "--group", "g", "--from-beginning", "--timeout-ms", "2000"]
+    code, _, err = run(directory, "reader", *member, "--topic", "later")
+    assert (code, err.splitlines()[0]) == (0, b"Topic later does not exist; waiting for it")
+    code, _, err = run(directory, "reader", *member, "--topic", "hidden")
+    assert (code, err.splitlines()[0]) == (1, b"Not authorized to access topics: [hidden]")
+
+
 def test_new_users_get_a_password(directory: Path) -> None:
     result = kcli("cluster", "user", "ann", "--dir", str(directory))
     assert (
