@@ -64,9 +64,9 @@ def _import_tool(group_type: str | None) -> GroupTool:
     if group_type == STREAMS_TYPE:
         from kcli.commands import streams_groups as streams
         from kcli.commands.streams_groups.delete import StreamsGroupRemoval
-        from kcli.commands.streams_groups.reset import StreamsGroupReset
+        from kcli.commands.streams_groups.reset import AnyTopicReset
 
-        return GroupTool(streams.command.kafka, StreamsGroupReset, StreamsGroupRemoval)
+        return GroupTool(streams.command.kafka, AnyTopicReset, StreamsGroupRemoval)
     from kcli.commands import consumer_groups as consumer
     from kcli.commands.consumer_groups.delete import ConsumerGroupRemoval
     from kcli.commands.consumer_groups.reset import ConsumerGroupReset

@@ -14,7 +14,7 @@ from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import render as streams_groups
 from kcli.commands.streams_groups.internal_topics import InternalTopics
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BrokerError, Failure, few_lines, few_of
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import Resets, commit_resets
 from kcli.groups.options import ResetRequest
@@ -22,6 +22,7 @@ from kcli.groups.render import resets as render
 from kcli.groups.reset import GroupReset
 from kcli.groups.reset_scenario import Offsets, Partitions
 from kcli.presentation import Presentation
+from kcli.printing import print_message
 from kcli.report import Report
 from kcli.topics.changes import StreamsTopics
 from kcli.topics.render.offsets import java_exception
@@ -52,16 +53,30 @@ class StreamsGroupReset(GroupReset):
 
     def select_partitions(self) -> Partitions:
         if self.request.all_topics:
+            self._warn_of_omitted_topics()
             return {
                 name: sorted(partition for partition in offsets if partition.topic in self._inactive[name].sources)
                 for name, offsets in self.committed.items()
             }
         partitions = reset_scope.partitions_of_topics(self.admin, self.request.topic)
-        lacking = [name for name in self.committed if not all(self._reads(name, partition) for partition in partitions)]
+        lacking = [name for name in self.committed if not all(self._accepts(name, one) for one in partitions)]
         self.notes += [render.Note(f"One or more topics are not part of the group '{name}'.") for name in lacking]
+        if lacking:
+            print_message("To set the first offsets of a new input topic, use 'kcli groups reset'.")
         return {name: () if name in lacking else partitions for name in self.committed}
 
-    def _reads(self, name: str, partition: TopicPartition) -> bool:
+    def _warn_of_omitted_topics(self) -> None:
+        """As in Kafka, "all input topics" are only those in which the group has offsets."""
+        lines = [
+            f"Warning: the reset omits {few_of(sorted(omitted))}, where the group {name} has no offset. "
+            "To include an input topic, specify it by name."
+            for name, offsets in self.committed.items()
+            if (omitted := self._inactive[name].sources - {partition.topic for partition in offsets})
+        ]
+        for line in few_lines(lines, reset_scope.MAX_WARNINGS):
+            print_message(line)
+
+    def _accepts(self, name: str, partition: TopicPartition) -> bool:
         """Kafka's tool requires a committed offset, but no other tool can set the first one."""
         return partition in self.committed[name] or partition.topic in self._inactive[name].sources
 
@@ -87,6 +102,13 @@ class StreamsGroupReset(GroupReset):
 
     def data(self, resets: Resets) -> dict[str, object]:
         return super().data(resets) | self._internal.data()
+
+
+class AnyTopicReset(StreamsGroupReset):
+    """kcli groups reset, which also accepts a topic that only the next version of the application will read."""
+
+    def _accepts(self, name: str, partition: TopicPartition) -> bool:
+        return True
 
 
 def _describe_groups(admin: Admin, names: Sequence[str]) -> Mapping[str, StreamsGroup]:

@@ -115,6 +115,7 @@ def test_no_fixed_string_suggests_a_command_that_changes_a_cluster():
         "commands/manifest/plan/topicctl.py: reassign place",
         "commands/reassign_partitions/planning.py: reassign apply",
         "commands/reassign_partitions/preflight.py: reassign apply",
+        "commands/streams_groups/reset.py: groups reset",
         "groups/render/resets.py: groups reset",
         "manifests/kinds/features.py: features downgrade",
         "manifests/plan/pruning.py: topics delete",
