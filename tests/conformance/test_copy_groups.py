@@ -19,6 +19,7 @@ from tests.support.apache_kafka import kafka
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
 from tests.support.servers.broker import Broker, RunningKcli
+from tests.support.servers.nodes import OPEN_WITH_ACLS
 from tests.support.waiting import until
 from tests.support.workloads.clients import (
     WAIT_S,
@@ -110,6 +111,19 @@ def test_a_topic_is_renamed_with_its_groups_and_one_undo_reverts_their_commits(b
     assert kcli(f"groups undo {data['journal']}")[2] == 0
     assert [committed(broker, group, target) for group in (billing, audit)] == [{}, {}]
     assert committed(broker, billing, source) == {0: 70, 1: 300}
+
+
+def test_a_cutover_with_other_topics_or_options_is_told_those_of_the_first_copy(broker, copy, kcli) -> None:
+    first, second, third = sorted(consumed_topic(broker, 7) for _ in range(3))
+    copy(f"{third} --to-prefix new- --create --last 200")
+    arguments = f"{first} {second} --partition 0 --grep value --ignore-case --from-offset 0"
+    copy(f"{arguments} --to-prefix new- --create")
+    advice = f"use its topics and options:\n  {arguments}\nNothing was changed."
+    for line in (f"{second} --groups {second}", f"{first} {consumed_topic(broker, 0)} --create"):
+        _, err, code = kcli(f"copy --to-prefix new- {line}")
+        assert (code, advice in err) == (1, True), err
+    assert copy(f"{arguments} --to-prefix new- --groups {second}")["result"]["recordsOfThisRun"] == 0
+    assert committed(broker, second, f"new-{second}") == {0: 7}
 
 
 def test_overwriting_the_offsets_of_a_group_needs_a_confirmation(broker, copy, kcli) -> None:
@@ -254,6 +268,25 @@ def test_only_a_group_that_would_skip_records_between_two_runs_is_not_moved(brok
     assert [committed(broker, group, target) for group in (behind, ahead)] == [{0: 299}, {}]
     assert len(copy(f"{line} --yes")["warnings"]) == 1
     assert committed(broker, ahead, target) == {0: 302}
+
+
+@pytest.mark.long
+def test_groups_are_rejected_before_a_copy_to_a_target_that_may_not_be_read(calls, broker_kind, tmp_path) -> None:
+    configs = OPEN_WITH_ACLS | {"super.users": "User:other", "allow.everyone.if.no.acl.found": "true"}
+    with broker_kind(tmp_path / "broker", configs) as broker:
+
+        def call(line: str):
+            return calls.kcli([*line.split(), "--bootstrap-server", broker.bootstrap], b"", tmp_path)
+
+        source = consumed_topic(broker, 7)
+        create_topic(broker.bootstrap, "inbox")
+        call("acls --add --allow-principal User:ANONYMOUS --operation Write --topic inbox")
+        line = f"copy {source} --to-topic inbox --groups {source}"
+        for refused in (call(f"{line} --dry-run"), call(line)):
+            assert (refused.returncode, b"you have no permission to read inbox" in refused.stderr) == (1, True)
+        call("acls --add --allow-principal User:ANONYMOUS --operation Read --topic inbox")
+        assert json.loads(call(f"{line} --json").stdout)["result"]["recordsOfThisRun"] == len(VALUES)
+        assert committed(broker, source, "inbox") == {0: 7}
 
 
 def test_a_running_group_without_commits_is_told_to_stop(broker, kcli) -> None:

@@ -242,6 +242,8 @@ def test_groups_follow_records_with_new_schema_ids_unless_their_keys_move(source
         consumer.commit(offsets=offsets, asynchronous=False)
     assert copy(f"{plain} --schemas --groups {plain}")["groups"][0]["partitions"][0]["targetOffset"] == 3
     assert "get another schema ID, and move to other partitions" in copy(f"{keyed} --schemas --groups {plain}", 1)
+    copy(f"{keyed} --schemas")
+    assert "get another schema ID, and move to other partitions" in copy(f"{keyed} --schemas --groups {plain}", 1)
 
 
 @pytest.mark.long

@@ -43,6 +43,12 @@ def check_routes(routes: Collection[Route], topics_with_new_keys: Collection[str
             raise ConfigurationError(*render.shared_target(route.target))
 
 
+def require_readable(target_admin: Admin, topics: Collection[str]) -> None:
+    """Raise Failure if the user may not read a target topic. Finding positions and committing both need that."""
+    if unreadable := target_admin.unreadable_topics(sorted(topics)):
+        raise ConfigurationError(*render.target_not_readable(unreadable))
+
+
 class GroupMove:
     """Moves consumer groups to the copy of `partitions`. It never changes their offsets in the source.
 

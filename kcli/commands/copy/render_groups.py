@@ -68,7 +68,15 @@ def other_partition_count(route: Route) -> tuple[str, str]:
 def keys_move(route: Route) -> tuple[str, str]:
     return (
         f"Groups cannot follow the copy: keys of {route.source} get another schema ID, and move to other partitions.",
-        f"Import the schemas with their IDs into the target registry, and omit --schemas. {DRAIN}",
+        "Import the schemas with their IDs into the target registry, and copy into an empty topic without --schemas. "
+        + DRAIN,
+    )
+
+
+def target_not_readable(topics: Sequence[str]) -> tuple[str, str]:
+    return (
+        f"Groups cannot follow the copy: you have no permission to read {few_of(topics)}.",
+        f"Get the permission Read on the target topics. {DRAIN}",
     )
 
 

@@ -1,5 +1,6 @@
 """The file in which a run saves its progress: $XDG_STATE_HOME/kcli-kafka/journal/TOOL/."""
 
+import glob
 import hashlib
 import json
 import os
@@ -23,7 +24,7 @@ class RunJournal:
 
     def __init__(self, tool: str, subject: Mapping[str, object]) -> None:
         self._tool = tool
-        self._subject = subject
+        self.subject = subject
         name = hashlib.sha256(json.dumps(subject, sort_keys=True).encode()).hexdigest()[:NAME_LENGTH]
         self.path = os.path.join(user_directories.state_directory(), "journal", tool, f"{name}.json")
 
@@ -55,10 +56,20 @@ class RunJournal:
             raise Failure(error.message, advice) from error
         return document
 
+    def saved_subjects(self) -> list[Mapping[str, object]]:
+        """Return the subjects of the tool's journals, the most recently saved first. They only serve advice."""
+        subjects = []
+        for path in glob.glob(os.path.join(glob.escape(os.path.dirname(self.path)), "*.json")):
+            try:
+                subjects.append((os.path.getmtime(path), documents.load(path, f"journal-{self._tool}")["subject"]))
+            except (OSError, ConfigurationError):
+                continue  # the run that needs this journal reports it
+        return [subject for _, subject in sorted(subjects, key=lambda entry: -entry[0])]
+
     def save(self, document: Document) -> None:
         """Write the journal atomically, and sync it to disk. Raises Failure."""
         with self._writing():
-            atomic_writes.replace_file(self.path, json.dumps({"subject": self._subject, **document}), secret=True)
+            atomic_writes.replace_file(self.path, json.dumps({"subject": self.subject, **document}), secret=True)
             files.sync_directory(os.path.dirname(self.path))  # else a power cut could bring back the previous file
 
     @contextmanager
