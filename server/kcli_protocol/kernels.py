@@ -13,7 +13,10 @@ SOURCES = f"{__file__.removesuffix('kernels.py')}records"
 BUILDS = f"{SOURCES}/compiled"
 COMPILER_OPTIONS = ("-O3", "-g0")
 INTERPRETED = "kcli's kernels are interpreted, so reading and writing records takes several times as much CPU time."
-HOW_TO_COMPILE = "To compile them, install a C compiler and Python's headers, and then install kcli again."
+HOW_TO_COMPILE = (  # for a git commit or an sdist, pip and uv would reuse the wheel that they built without a compiler
+    "To compile them, install a C compiler and Python's headers, and reinstall kcli with UV_NO_CACHE=1 "
+    "PIP_NO_CACHE_DIR=1."
+)
 
 
 def build_directory() -> str:
