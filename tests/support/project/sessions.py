@@ -12,8 +12,10 @@ Both can be combined: `<!-- terminal, figures vary -->`. In the shown output, `.
 the amount of white space are never compared.
 """
 
+import glob
 import re
 import shlex
+from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 PART = re.compile(
@@ -44,8 +46,8 @@ class Example(NamedTuple):
 
     def matches(self, printed: str) -> bool:
         pieces = self._comparable(self.output.replace("...", "\0")).split("\0")
-        pattern = ".*".join(re.escape(piece.strip()) for piece in pieces)
-        return re.fullmatch(pattern, self._comparable(printed), re.DOTALL) is not None
+        pattern = "*".join(glob.escape(piece.strip()) for piece in pieces)
+        return fnmatchcase(self._comparable(printed), pattern)
 
     def _comparable(self, text: str) -> str:
         text = VARYING.sub("?", text)
