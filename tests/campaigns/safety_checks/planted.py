@@ -963,8 +963,8 @@ MOVING = (
     GuardBug(
         name="a-move-begins-without-its-throttle",
         file="kcli/reassignments/runs/run.py",
-        old="            raise cluster_throttles.rejected_throttle(self._admin, next(iter(rejected.values())))",
-        new="            return",
+        old="        cluster_throttles.require_accepted(self._admin, errors)",
+        new="        return",
         harm="partitions are copied at full speed in spite of --throttle",
         tests=(THROTTLE_TESTS,),
     ),
