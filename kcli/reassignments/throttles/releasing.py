@@ -71,8 +71,9 @@ class Forecast(NamedTuple):
 
     @property
     def notes(self) -> list[str]:
-        """A dry run's notes on the throttles that would stay."""
+        """A dry run's notes on the rates that would be restored or deleted, and on the throttles that would stay."""
         return [
+            *render.planned_rates(_restored_rates(self.release.changes, self.release), self.release.deleted),
             *render.planned_remaining_throttles(places(self.release.in_use).without(self.changed)),
             *render.planned_unreachable_throttles(self.dead),
             *_replaced_elsewhere(self.release.elsewhere),
@@ -272,13 +273,18 @@ def _result(
         places=places(cleared),
         remaining=tuple(_uncleared(failures)),
         notes=tuple(notes),
-        restored={key: rate for key in cleared if key.kind == "broker" and (rate := changes[key].value)},
+        restored=_restored_rates(changes, release),
         deleted={key: rate for key, rate in release.deleted.items() if key in changes},
         failures=failures,
         is_own_in_use=not own_keys.isdisjoint(in_use),
         after=release.after,
         idle=places(release.idle - rejections.keys()),
     )
+
+
+def _restored_rates(changes: ConfigChanges, release: Release) -> dict[ConfigKey, str]:
+    released = changes.keys() - release.in_use
+    return {key: rate for key in released if key.kind == "broker" and (rate := changes[key].value)}
 
 
 def _unknown_places(scope: Scope, planned: Forecast) -> LeftoverThrottles:
@@ -320,8 +326,8 @@ def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> Non
     planned = forecast(admin, Scope(unreleased_entries(history)))
     if any(leftovers := planned.changed.without(cleared)):
         print_message(render.idle_throttles(leftovers))
-        if planned.own or planned.entries:  # the run of another machine may be between two batches
-            print_message(f"To clear those that kcli has left behind: {unthrottle_command('--leftovers')}")
+        for line in _leftover_advice(planned):
+            print_message(line)
     elif elsewhere := [key for key in planned.release.elsewhere if int(key.name) not in cleared.brokers]:
         print_message(*_replaced_elsewhere(elsewhere))
     else:
@@ -331,12 +337,29 @@ def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> Non
 def warn_of_idle_throttles(admin: Admin, idle: LeftoverThrottles) -> None:
     """Print the throttles that are not kcli's, and that nothing uses."""
     if any(idle):
-        for line in (render.idle_throttles(idle), *removal_advice(throttled_brokers(admin))):
+        for line in (render.idle_throttles(idle), *_unmarked_advice(throttled_brokers(admin))):
             print_message(line)
 
 
-def removal_advice(replaced_brokers: Collection[int]) -> Iterator[str]:
-    """Say how to remove unused throttles. Clearing all would lose the rates that `throttle --broker` has replaced."""
+def removal_advice(admin: Admin) -> list[str]:
+    """Say how to remove unused throttles. kcli's own come first: clearing all would lose the replaced rates."""
+    scope = Scope(unreleased_entries(journal.recent_entries(admin.cluster_id())))
+    planned = if_available(admin, lambda: forecast(admin, scope))
+    if isinstance(planned, Unknown):
+        return []
+    elsewhere = _replaced_elsewhere(planned.release.elsewhere)
+    if any(planned.changed):
+        return [*_leftover_advice(planned), *elsewhere]
+    return elsewhere or [*_unmarked_advice(throttled_brokers(admin))]
+
+
+def _leftover_advice(planned: Forecast) -> Iterator[str]:
+    if planned.own or planned.entries:  # the run of another machine may be between two batches
+        yield f"To clear those that kcli has left behind: {unthrottle_command('--leftovers')}"
+
+
+def _unmarked_advice(replaced_brokers: Collection[int]) -> Iterator[str]:
+    """Clearing all throttles would lose the rates that `throttle --broker` has replaced."""
     for broker in replaced_brokers:
         yield f"To remove that for broker {broker}: {unthrottle_command('--broker', str(broker))}"
     if not replaced_brokers:

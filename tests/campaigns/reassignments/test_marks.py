@@ -4,9 +4,10 @@ import json
 
 import pytest
 
+from kcli.client.model.moves import TargetReplicas
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
-from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS
+from tests.campaigns.reassignments.cluster import FOLLOWER_RATE, FOLLOWERS, LEADER_RATE, LEADERS, Disk
 from tests.campaigns.reassignments.shell import APPLY, KAFKAS_EXECUTE
 from tests.campaigns.reassignments.stories import MB, options, plan
 from tests.support import ROOT
@@ -409,3 +410,87 @@ def test_list_advises_a_release_only_on_the_machine_that_has_left_a_throttle(sto
     report = "Throttles are set on brokers 0,1, and no reassignment is in progress.\n"
     assert bob("list")[1] == report
     assert ann("list")[1] == f"{report}To clear those that kcli has left behind: kcli reassign unthrottle --leftovers\n"
+
+
+def test_status_never_advises_clearing_all_throttles_while_a_permanent_rate_is_replaced(story, ann, bob, permanent):
+    kill_after_start(story, story.ann, a=[(1,)])
+    story.play(10)
+    ann("verify PLAN --preserve-throttles", a=[(1,)])
+    assert "run there: kcli reassign unthrottle --leftovers" in bob("status")[0]
+    assert "kcli reassign unthrottle\n" not in bob("status")[0]
+    assert "left behind: kcli reassign unthrottle --leftovers\n" in ann("status")[0]
+    ann("unthrottle --leftovers")
+    assert story.configs() == permanent
+    assert "Unless they are permanent, clear them: kcli reassign unthrottle\n" in ann("status")[0]
+
+
+@pytest.mark.parametrize("line", RELEASES)
+def test_a_dry_run_names_the_rate_that_it_would_restore(story, ann, permanent, line):
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(10)
+    listing = f"these rates, which were set before the reassignment:\n  {FOLLOWER_RATE}=77777777 on broker 1\n"
+    assert f"Would restore {listing}" in ann(f"{line} --dry-run", a=[(1,)])[1]
+    assert f"Restored {listing}" in ann(line, a=[(1,)])[1]
+
+
+@pytest.mark.parametrize("line", ["verify PLAN", "cancel PLAN"])
+def test_a_dry_run_names_the_unmarked_rates_that_it_would_delete(story, ann, bob, line):
+    story.topic("a", (0,))
+    bob(f"{KAFKAS_EXECUTE} --throttle 50000000", a=[(1,)])
+    story.play(10)
+    errors = ann(f"{line} --dry-run", a=[(1,)])[1]
+    assert f"even if they are permanent:\n  {FOLLOWER_RATE}=50000000 on brokers 0,1\n" in errors
+
+
+def test_a_release_does_not_wait_for_a_mark_that_a_person_has_overwritten(story, ann):
+    def reads_of_cancel(edits):
+        ann("execute PLAN --throttle 1MB", a=[(1,)])
+        story.cluster.configs["broker", "1"] |= edits
+        story.requests.clear()
+        ann("cancel PLAN", a=[(1,)])
+        return len(story.sent("describe_configs"))
+
+    story.topic("a", (0,))
+    assert reads_of_cancel({}) == reads_of_cancel({FOLLOWER_RATE: "88888888"})
+
+
+def test_the_end_of_a_replaced_brokers_throttle_keeps_the_listed_replicas_of_a_plan(story, ann):
+    story.topic("a", (0,), (3, 2))
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(10)
+    before = story.configs()
+    ann("throttle 1MB --broker 2")
+    ann("unthrottle --broker 2")
+    assert story.configs() == before
+
+
+def test_the_dry_run_of_a_cancellation_clears_the_rate_of_its_move_between_directories(story, ann):
+    story.cluster.disks[0].append(Disk(0, "/other", 1000 * MB))
+    story.topic("a", (0,))
+    target = TargetReplicas("a", 0, (0,), ("/other",))
+    ann("execute PLAN --replica-alter-log-dirs-throttle 1000000", target)
+    assert ann("cancel PLAN --dry-run", target)[1] == "Would clear the throttles on broker 0.\n"
+    ann("cancel PLAN", target)
+    assert story.configs() == {}
+
+
+def test_cancel_at_a_controller_does_not_call_the_rates_of_another_machine_cleared(story, ann, bob):
+    story.topic("a", (0,))
+    bob("execute PLAN --throttle 1MB", a=[(1,)])
+    output, errors = ann("cancel PLAN --bootstrap-controller c:9093", a=[(1,)], columns=80)
+    assert story.configs().keys() == {"0", "1"}
+    assert "Controllers report no rates" in errors
+    assert "have been cleared" not in output
+
+
+def test_verify_does_not_call_the_throttles_cleared_if_a_broker_rejects_that(story, ann):
+    def deny_rates(name, arguments, is_done):
+        if name == "incremental_alter_configs" and any(resource.kind == "broker" for resource in arguments[0]):
+            raise BrokerError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
+
+    story.topic("a", (0,))
+    story.ann.admin.interfere = deny_rates
+    story.cluster.configs["broker", "0"] |= rates("05000000")
+    output, errors = ann("verify PLAN", a=[(0,)], columns=80, exit_code=1)
+    assert "The throttle on broker 0 was not cleared" in errors
+    assert "have been cleared" not in output
