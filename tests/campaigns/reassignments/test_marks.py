@@ -490,7 +490,21 @@ def test_verify_does_not_call_the_throttles_cleared_if_a_broker_rejects_that(sto
 
     story.topic("a", (0,))
     story.ann.admin.interfere = deny_rates
-    story.cluster.configs["broker", "0"] |= rates("05000000")
+    story.cluster.configs["broker", "0"] |= rates("5000000")
+    story.cluster.configs["topic", "a"][LEADERS] = "0:0"
     output, errors = ann("verify PLAN", a=[(0,)], columns=80, exit_code=1)
     assert "The throttle on broker 0 was not cleared" in errors
     assert "have been cleared" not in output
+
+
+def test_the_end_of_a_replaced_brokers_throttle_restores_the_rate_that_a_finished_plan_had_replaced(story, ann):
+    story.topic("a", (0,))
+    story.topic("b", (0, 2))
+    story.cluster.configs["broker", "0"][LEADER_RATE] = "77777777"
+    before = story.configs()
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(10)
+    ann("throttle 1MB --broker 2")
+    ann("verify PLAN", a=[(1,)])
+    ann("unthrottle --broker 2")
+    assert story.configs() == before
