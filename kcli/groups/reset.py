@@ -84,7 +84,8 @@ class GroupReset(ABC):
         return {name: plan.offset_resets(new_offsets[name], offsets) for name, offsets in self.committed.items()}
 
     def preview(self, resets: Resets) -> list[str]:
-        return render.reset_preview(resets, as_table=self.has_own_view)
+        *rows, total = render.reset_preview(resets, as_table=self.has_own_view)
+        return [*rows, total + render.same_offsets(resets)]
 
     def show_dry_run(self, preview: Sequence[str]) -> None:
         """Show the preview to an interactive user: only its total if Kafka's table is visible, too."""

@@ -133,6 +133,19 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
     assert admin.list_group_offsets(["billing"])["billing"][topic, 0].offset == 2
 
 
+def test_a_reset_to_the_same_offsets_says_whether_it_changes_anything(editor, cluster, admin, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"1"])
+    offsets = {TopicPartition(topic, 0): CommittedOffset(0, leader_epoch=0)}
+    require(admin.alter_group_offsets({"unmoved": offsets})["unmoved"])
+    editor.go("group", name="unmoved")
+    editor.shows(topic)
+    editor.change("Reset offsets", {"the beginning": True}, preview="The offsets stay, without their leader epochs.")
+    expect(editor.preview("Reset offsets", {"the beginning": True})).to_contain_text("No offset changes.")
+    editor.press("Reset offsets")
+    expect(editor.dialog.locator(".outcome")).to_have_text("Nothing to change")
+    expect(editor.dialog.get_by_role("button", name="Undo")).to_have_count(0)
+
+
 def test_undoing_a_group_deletion_restores_its_offsets(editor, admin, topic: str) -> None:
     require(admin.alter_group_offsets({"retired": {TopicPartition(topic, 1): CommittedOffset(0)}})["retired"])
     editor.go("group", name="retired")
