@@ -23,5 +23,5 @@ export const BALANCE_COLUMNS = [
   { title: "Broker", field: "id", cell: (row) => [link("broker", row.id), row.cordoned && [" ", badge("warning", "cordoned")]] },
   barColumn("Disk", "diskBytes", formatBytes, "The size of its replicas; the bar is relative to the capacity of its disks"),
   barColumn("Traffic", "bytesInPerSecond", (rate) => `${formatBytes(rate)}/s`, "Bytes produced to its replicas, averaged over the last hour"),
-  barColumn("Leaders", "leaders", formatCount, "Partitions for which it is the preferred leader"),
+  barColumn("Preferred leaders", "leaders", formatCount, "Partitions for which it is the preferred leader"),
 ];
