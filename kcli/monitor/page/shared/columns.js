@@ -1,6 +1,6 @@
 // The tables that several views have: groups and brokers.
 import { el } from "./dom.js";
-import { formatBytes, formatCount, formatDuration, formatRate } from "./format.js";
+import { atLeast, formatBytes, formatCount, formatDuration, formatRate } from "./format.js";
 import { numberColumn } from "./table.js";
 import { badge, link } from "./widgets.js";
 
@@ -9,7 +9,7 @@ const OPTIONAL = { wide: true, optional: true };
 const TRENDS = { growing: ["critical", "↗ growing"], shrinking: ["good", "↘ shrinking"], steady: ["neutral", "→ steady"] };
 
 const trend = (row) => (row.trend && !row.keepsUp && (row.lag || row.trend !== "steady") ? badge(...TRENDS[row.trend]) : "");
-export const lagText = (row) => (row.lagIsAll || row.lag === null ? formatCount(row.lag) : `≥ ${formatCount(row.lag)}`);
+export const lagText = (row) => atLeast(formatCount(row.lag), row.lagIsAll);
 export const catchUpTime = (row) => {
   if (row.stuck) return badge("critical", "never");
   return row.keepsUp ? "keeps up" : formatDuration(row.catchUpSeconds);
@@ -30,7 +30,7 @@ export const GROUP_COLUMNS = [
   { title: "Lag", field: "lag", cell: lagText, number: true, about: "Records not yet consumed" },
   numberColumn("Behind", "lagSeconds", formatDuration, { about: "The age of the oldest unconsumed record" }),
   { title: "Trend", field: "trend", cell: trend, about: "Over ten minutes" },
-  numberColumn("In /s", "recordsInPerSecond", formatRate, WIDE),
+  { ...numberColumn("In /s", "recordsInPerSecond", formatRate, WIDE), cell: (row) => atLeast(formatRate(row.recordsInPerSecond), row.lagIsAll) },
   numberColumn("Out /s", "recordsOutPerSecond", formatRate, WIDE),
   { title: "Caught up in", field: "catchUpSeconds", cell: catchUpTime, number: true, wide: true },
 ];

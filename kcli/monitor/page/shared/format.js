@@ -13,15 +13,17 @@ export const formatOffset = (value) => ifKnown(value, String);
 export const countOf = (count, noun) => `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
 export const formatRate = (value) => ifKnown(value, (rate) => (rate > 0 && rate < 100 ? rate.toFixed(1) : formatCount(rate)));
 export const perSecond = (value) => ifKnown(value, (rate) => `${formatRate(rate)} /s`);
+// A figure that leaves out a partition is a lower bound.
+export const atLeast = (text, isAll) => (isAll || text === UNKNOWN ? text : `≥ ${text}`);
 export const formatPercent = (value) => ifKnown(value, (share) => `${Math.round(100 * share)} %`);
 
-// The browser's zone at a time, such as +02:00.
-export function zoneOf(time) {
-  const minutes = -new Date(time).getTimezoneOffset();
+// An offset from UTC, such as +02:00.
+export function formatZone(minutes) {
   const parts = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60].map((part) => String(part).padStart(2, "0"));
   return Number.isNaN(minutes) ? "" : `${minutes < 0 ? "-" : "+"}${parts.join(":")}`;
 }
 
+const zoneOf = (time) => formatZone(-new Date(time).getTimezoneOffset());
 export const formatTime = (ms) => ifKnown(ms, (time) => `${new Date(time).toLocaleString("sv")}${zoneOf(time)}`);
 export const formatTimeOfDay = (ms) => ifKnown(ms, (time) => `${new Date(time).toLocaleTimeString("sv")}${zoneOf(time)}`);
 

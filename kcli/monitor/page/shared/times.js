@@ -1,5 +1,5 @@
 // Reads every time that is typed on the page. kcli takes a time without a zone as UTC, so it gets the browser's zone here.
-import { formatTime, zoneOf } from "./format.js";
+import { formatTime, formatZone } from "./format.js";
 import { getJson } from "./requests.js";
 
 export const TIME_ZONE = Intl.DateTimeFormat().resolvedOptions().timeZone;
@@ -12,7 +12,11 @@ const INFORMAL = /^(?:(?<word>today|yesterday)[ T]?)?(?:(?<hour>\d\d?):(?<minute
 
 const clockOf = ({ hour = "0", minute = "00", second, fraction = "" }) => `${hour.padStart(2, "0")}:${minute}${second ? `:${second}${fraction}` : ""}`;
 // The offset is that of the typed time, which differs from today's across a change to summer time.
-const zoneAt = (date, clock) => zoneOf(`${date}T${clock.slice(0, 5)}`);
+// A time in the skipped hour gets the offset from before the change, as in SQL.
+function zoneAt(date, clock) {
+  const time = `${date}T${clock.slice(0, 5)}`;
+  return formatZone(Math.round((Date.parse(`${time}Z`) - Date.parse(time)) / 60_000));
+}
 
 function dateOf(daysAgo) {
   const date = new Date();

@@ -5,7 +5,7 @@ import { chartRow } from "../shared/charts.js";
 import { catchUpTime, lagText } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { choicesOf } from "../shared/form.js";
-import { countOf, formatCount, formatDuration, formatOffset, formatTime, perSecond } from "../shared/format.js";
+import { atLeast, countOf, formatCount, formatDuration, formatOffset, formatTime, perSecond } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { commandLine, heading, link, note, terminalLines, tile } from "../shared/widgets.js";
@@ -80,7 +80,7 @@ const tiles = (details) => [
   tile("State", details.state, countOf(details.members, "member")),
   tile("Lag", lagText(details), "records", details.stuck ? "warning" : ""),
   tile("Behind", formatDuration(details.lagSeconds), details.unreadSince ? `since ${formatTime(details.unreadSince)}` : ""),
-  tile("Consumed", perSecond(details.recordsOutPerSecond), `produced: ${perSecond(details.recordsInPerSecond)}`),
+  tile("Consumed", perSecond(details.recordsOutPerSecond), `produced: ${atLeast(perSecond(details.recordsInPerSecond), details.lagIsAll)}`),
   tile("Caught up in", catchUpTime(details), details.keepsUp ? "" : (details.trend ?? ""), details.stuck ? "critical" : ""),
 ];
 

@@ -3,7 +3,7 @@ import { openChange } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
 import { BROKER_COLUMNS, GROUP_COLUMNS, groupsGap } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
-import { countOf, formatBytes, formatCount, formatRate, formatTimeOfDay, formatTraffic, perSecond } from "../shared/format.js";
+import { atLeast, countOf, formatBytes, formatCount, formatRate, formatTimeOfDay, formatTraffic, perSecond } from "../shared/format.js";
 import { session } from "../shared/requests.js";
 import { Table } from "../shared/table.js";
 import { badge, button, commandLine, note, section, sentence, terminalLines, tile } from "../shared/widgets.js";
@@ -80,7 +80,7 @@ function tiles({ totals, brokers }) {
     { class: "tiles" },
     tile("Brokers up", `${formatCount(up)} of ${brokers.length}`, "", up < brokers.length ? "critical" : ""),
     tile("Partitions in sync", formatCount(inSync), all, inSync === totals.partitions ? "" : "warning"),
-    tile("Records in", perSecond(totals.recordsInPerSecond), formatTraffic(totals, "bytesInPerSecond")),
+    tile("Records in", atLeast(perSecond(totals.recordsInPerSecond), totals.recordsInIsAll), formatTraffic(totals, "bytesInPerSecond")),
     tile("Records out", perSecond(totals.recordsOutPerSecond), formatTraffic(totals, "bytesOutPerSecond")),
     totals.requestsPerSecond !== null && tile("Requests", perSecond(totals.requestsPerSecond), delay(totals.loopDelayMs)),
     tile("Lag", formatCount(totals.lag), totals.groups === null ? "unknown" : `records, in ${countOf(totals.groups, "group")}`),

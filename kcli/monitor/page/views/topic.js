@@ -5,7 +5,7 @@ import { changeButton } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
 import { GROUP_COLUMNS, groupsGap } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
-import { countOf, formatBytes, formatCount, formatRate, formatTraffic, indentJson, perSecond } from "../shared/format.js";
+import { atLeast, countOf, formatBytes, formatCount, formatRate, formatTraffic, indentJson, perSecond } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { sendButton, topicInput } from "../shared/send.js";
 import { settingsTable } from "../shared/settings.js";
@@ -70,7 +70,7 @@ const tiles = (details) => [
   tile("Partitions", formatCount(details.partitions), `${countOf(details.replicationFactor, "replica")} each`),
   tile("Records", formatCount(details.records), "counted in offsets"),
   tile("Size", formatBytes(details.bytes), "of one replica each"),
-  tile("Records in", perSecond(details.recordsInPerSecond), formatTraffic(details, "bytesInPerSecond")),
+  tile("Records in", atLeast(perSecond(details.recordsInPerSecond), details.recordsInIsAll), formatTraffic(details, "bytesInPerSecond")),
   details.bytesAreCounted && tile("Out", formatTraffic(details, "bytesOutPerSecond"), "to consumers"),
 ];
 

@@ -2,7 +2,7 @@
 import { addressOf, parameter } from "../shared/address.js";
 import { changeButton } from "../shared/change.js";
 import { el } from "../shared/dom.js";
-import { formatBytes, formatCount, formatRate, formatTraffic } from "../shared/format.js";
+import { atLeast, formatBytes, formatCount, formatRate, formatTraffic } from "../shared/format.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { badge, heading, link } from "../shared/widgets.js";
 
@@ -22,7 +22,7 @@ const COLUMNS = [
   wide("Replicas", "replicationFactor", formatCount, "Of each partition"),
   numberColumn("Records", "records"),
   wide("Size", "bytes", formatBytes, "Of one replica of each partition"),
-  wide("In /s", "recordsInPerSecond", formatRate),
+  { ...wide("In /s", "recordsInPerSecond"), cell: (row) => atLeast(formatRate(row.recordsInPerSecond), row.recordsInIsAll) },
   traffic("Bytes in", "bytesInPerSecond"),
   traffic("Bytes out", "bytesOutPerSecond", { optional: true }),
   { ...actionColumn((row) => el("a", { href: addressOf("records", { name: row.topic }), "aria-label": `Records of ${row.topic}` }, "Records")), wide: true },

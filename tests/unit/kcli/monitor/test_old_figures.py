@@ -59,6 +59,13 @@ def test_a_rate_that_leaves_out_a_partition_has_no_sample(tmp_path, before, afte
     assert [series.name for series in sample if series.measure in ("records in", "bytes in")] == ["quiet"]
 
 
+def test_a_rate_that_leaves_out_a_partition_is_a_lower_bound(tmp_path):
+    state = state_after(tmp_path, CLUSTER, OFFLINE.replace("orders 0 0 100", "orders 0 0 200"))
+    rows = [json_output.topic_row(topic, state) for topic in state.poll.topics]
+    rows.append(json_output.overview(state, None, ())["totals"])
+    assert [(row["recordsInPerSecond"], row["recordsInIsAll"]) for row in rows] == [(10, False), (0, True), (10, False)]
+
+
 def test_no_state_is_known_while_the_cluster_does_not_answer(script, endpoints):
     script("refuse 31 describe_cluster")
     endpoints.poll_loop.run_once()
