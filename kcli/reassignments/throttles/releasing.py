@@ -70,6 +70,11 @@ class Forecast(NamedTuple):
         return places(self.release.changes)
 
     @property
+    def unreadable(self) -> LeftoverThrottles:
+        """The live brokers whose rates are unknown."""
+        return places(throttle_configs.rate_keys(self.cluster.alive) - self.cluster.configs.keys())
+
+    @property
     def notes(self) -> list[str]:
         """A dry run's notes on the rates that would be restored or deleted, and on the throttles that would stay."""
         return [
@@ -279,6 +284,7 @@ def _result(
         is_own_in_use=not own_keys.isdisjoint(in_use),
         after=release.after,
         idle=places(release.idle - rejections.keys()),
+        unreadable=planned.unreadable,
     )
 
 

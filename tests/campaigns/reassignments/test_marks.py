@@ -128,6 +128,32 @@ def test_verify_says_that_it_cannot_read_the_rates_of_another_machine(story, ann
     assert story.configs() == {}
 
 
+def test_leftovers_are_unknown_to_a_user_who_may_not_read_rates(story, ann, bob):
+    story.topic("a", (0,))
+    story.ann.admin.denies_broker_configs = True
+    bob("execute PLAN --throttle 1MB", a=[(1,)])
+    ann("cancel PLAN", a=[(1,)])
+    output, errors = ann("unthrottle --leftovers")
+    assert (output, "It is unknown whether kcli has left a throttle" in errors) == ("", True)
+
+
+@pytest.mark.parametrize("option", ["", "--dry-run"])
+def test_a_throttled_run_fails_before_any_change_if_the_user_may_not_read_rates(story, ann, permanent, option):
+    story.topic("b", (0,))
+    story.ann.admin.denies_broker_configs = True
+    _, errors = ann(f"apply PLAN {APPLY} --throttle 50MB {option}", exit_code=1, b=[(1,)])
+    assert "needs the DescribeConfigs permission" in errors
+    assert "--verify" not in errors
+    assert story.configs() == permanent
+    ann(f"apply PLAN {APPLY} --throttle none", b=[(1,)])
+
+
+def test_a_dry_run_of_execute_lists_the_rates_that_it_would_replace(story, ann, permanent):
+    _, errors = ann("execute PLAN --throttle 5MB --dry-run", a=[(1,)])
+    assert f"Only this machine could restore them:\n  {FOLLOWER_RATE}=77777777 on broker 1\n" in errors
+    assert story.configs() == permanent
+
+
 def test_a_service_that_drops_the_zeros_gets_its_permanent_throttles_back(story, ann):
     story.topic("a", (0,), (0,), (0,), megabytes=20)
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "77777777"
