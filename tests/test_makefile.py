@@ -3,6 +3,7 @@
 import os
 import shutil
 import subprocess
+import sys
 
 import pytest
 
@@ -52,3 +53,13 @@ def test_an_environment_of_the_user_is_never_removed(install, tmp_path, capfd):
 def test_versions_are_pinned_unless_constraints_is_empty(install, tmp_path, variables, is_pinned):
     assert install(*variables, pip='echo "$@" > arguments')
     assert (" -c " in (tmp_path / "arguments").read_text()) == is_pinned
+
+
+def test_an_older_python_is_rejected_with_one_line(install, tmp_path):
+    (tmp_path / "sitecustomize.py").write_text("import sys; sys.version_info = (3, 13, 9)")
+    environment = {"PATH": os.environ["PATH"], "PYTHONPATH": str(tmp_path)}
+    args = ["make", ".venv/bin/.installed", f"PYTHON={sys.executable}"]
+    result = subprocess.run(args, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
+    message, _line_of_make = (result.stdout + result.stderr).splitlines()
+    assert message == "kcli needs Python 3.14 or newer. Install it, for example with: uv python install 3.14"
+    assert not (tmp_path / ".venv").exists()

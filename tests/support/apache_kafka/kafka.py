@@ -1,7 +1,7 @@
 """Apache Kafka itself, for comparison: its jars from Maven, its broker as a process, its tools by their names.
 
 The jars are cached in .cache/ of this checkout (or in $XDG_CACHE_HOME); the first use downloads about 90 of them. This
-needs `java` (17 or newer) and `mvn` on the PATH; otherwise it raises Unavailable, which says what is missing.
+needs `java` (25) and `mvn` on the PATH; otherwise it raises Unavailable, which says what is missing.
 """
 
 import functools
@@ -170,7 +170,7 @@ def java(name: str, *options: str, also: Sequence[Path] = (), version: str = VER
     home = os.environ.get("JAVA_HOME")
     program = str(Path(home) / "bin" / "java") if home else shutil.which("java")
     if not program:
-        raise Unavailable("Apache Kafka runs on Java 17 or newer, and there is no `java` on the PATH")
+        raise Unavailable("The tests run Apache Kafka on Java 25, and there is no `java` on the PATH")
     # Without these, Java 25 adds warnings about Kafka's libraries to the output of the tools.
     allowed = ("--enable-native-access=ALL-UNNAMED", "-Dsun.misc.unsafe.memory.access=allow")
     return [program, *allowed, *options, "-cp", os.pathsep.join([*map(str, also), f"{libs(version)}/*"]), name]
