@@ -32,7 +32,7 @@ class Table(StrEnum):
 
     columns: tuple[str, ...]
 
-    def __new__(cls, name: str, *columns: str) -> "Table":
+    def __new__(cls, name: str, *columns: str) -> Table:
         table = str.__new__(cls, name)
         table._value_ = name
         table.columns = columns

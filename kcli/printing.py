@@ -147,7 +147,7 @@ def line_width() -> int:
     """Return the maximum length of a line on standard error that can still be overwritten in place."""
     try:
         columns = os.get_terminal_size(sys.stderr.fileno()).columns
-    except (OSError, ValueError):
+    except OSError, ValueError:
         columns = 0
     return (columns or USUAL_COLUMNS) - 1
 

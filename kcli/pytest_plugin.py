@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from kcli.testing import Cluster
 
 # The reports of the running clusters, by the name of the fixture that has started them.
-_reports: dict[str, list["FailureReport"]] = {"kcli_cluster": [], "kcli_session_cluster": []}
+_reports: dict[str, list[FailureReport]] = {"kcli_cluster": [], "kcli_session_cluster": []}
 PACKAGES = frozenset({"kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server"})
 
 
@@ -43,11 +43,11 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     early_config.add_cleanup(lambda: sys.meta_path.remove(finder))
 
 
-def _cluster_factory(fixture: str, temporary_directories: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
+def _cluster_factory(fixture: str, temporary_directories: pytest.TempPathFactory) -> Iterator[Callable[..., Cluster]]:
     # The clusters end first: a report would wait for nodes that a test has left in a bad state.
     with ExitStack() as reports, ExitStack() as clusters:
 
-        def make(**options: Any) -> "Cluster":
+        def make(**options: Any) -> Cluster:
             __tracebackhide__ = True
             from kcli.cluster.failure_report import FailureReport
             from kcli.cluster.local_cluster import LocalCluster
@@ -64,7 +64,7 @@ def _cluster_factory(fixture: str, temporary_directories: pytest.TempPathFactory
 
 
 @pytest.fixture
-def kcli_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
+def kcli_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., Cluster]]:
     """Start a cluster for this test: `kcli_cluster(brokers=3, manifest="kafka.yaml")` returns a kcli.testing.Cluster.
 
     Its nodes are stopped after the test, whether the test passes or fails.
@@ -73,12 +73,12 @@ def kcli_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[
 
 
 @pytest.fixture(scope="session")
-def kcli_session_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., "Cluster"]]:
+def kcli_session_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., Cluster]]:
     """Like `kcli_cluster`, but the clusters run until the end of the session. Use it in your own session fixtures."""
     yield from _cluster_factory("kcli_session_cluster", tmp_path_factory)
 
 
-def _reports_of(item: pytest.Item) -> list["FailureReport"]:
+def _reports_of(item: pytest.Item) -> list[FailureReport]:
     return [report for fixture in getattr(item, "fixturenames", ()) for report in _reports.get(fixture, ())]
 
 

@@ -52,7 +52,7 @@ def if_available(admin: Admin, read: Callable[[], Result], *, is_preview: bool =
     try:
         with request_trace.optional_requests(), admin.within(timeout_ms, limits_calls=is_preview):
             return read()
-    except (ClusterChanged, WrongRule):
+    except ClusterChanged, WrongRule:
         raise
     except Failure as failure:
         return Unknown(failure)

@@ -40,7 +40,7 @@ def create_directory(configs: Mapping[str, str]) -> NodeDirectory | None:
         return None
     try:
         description = describe(configs)
-    except (KeyError, ValueError, StopIteration):
+    except KeyError, ValueError, StopIteration:
         return None
     cluster = LocalCluster(CONTROL_DIRECTORY)
     cluster.delete_directories([directory for directory in cluster.directories() if not directory.is_alive])

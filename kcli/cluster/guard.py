@@ -23,7 +23,7 @@ READ_BYTES = 1 << 16
 EXIT_TIMEOUT_S = 5.0
 # The kinds of cleanup task, in the order in which they are carried out.
 PROCESS_GROUP, PROCESS, VARIABLE, NODES, DIRECTORY = DUTIES = "group", "process", "variable", "nodes", "directory"
-_guards: dict[int, "subprocess.Popen[bytes]"] = {}  # by the pid of the owner: a forked process needs its own
+_guards: dict[int, subprocess.Popen[bytes]] = {}  # by the pid of the owner: a forked process needs its own
 
 
 def kill_nodes_at_exit(cluster: str) -> None:
@@ -70,7 +70,7 @@ def _add_duty(kind: str, subject: object) -> None:
     guard.stdin.flush()
 
 
-def _start_guard() -> "subprocess.Popen[bytes]":
+def _start_guard() -> subprocess.Popen[bytes]:
     with processes.fork_errors():
         guard = subprocess.Popen(
             processes.python_command("kcli.cluster.guard", [str(os.getpid())]),

@@ -228,7 +228,7 @@ def _response(host: str, port: int, credentials: Mapping[str, str], request: byt
             if not 4 < size <= MAX_RESPONSE_BYTES:
                 return None
             response = bytes(receive(connection, size, deadline))
-    except (OSError, Failure):
+    except OSError, Failure:
         return None
     return response if decode_response_header(response, 0)[0] == CORRELATION_ID else None
 

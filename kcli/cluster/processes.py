@@ -21,7 +21,7 @@ POLL_S = 0.02
 PROCESS_LIMIT = "The limit comes from ulimit -u, or from the container's pids limit."
 PS = "/bin/ps" if sys.platform == "darwin" else "ps"  # on macOS only Apple's own build may print rss
 ENDED_STATES = ("Z", "X", "x")
-_children: list["subprocess.Popen[bytes]"] = []  # kept so that children that exit before this process can be reaped
+_children: list[subprocess.Popen[bytes]] = []  # kept so that children that exit before this process can be reaped
 _end_signals: dict[int, int] = {}  # pid -> the signal that ended the process
 
 
@@ -218,7 +218,7 @@ def _info_from_proc(pid: int) -> _ProcessInfo | None:
             fields = file.read().rpartition(")")[2].split()  # the program's name, in parentheses, may contain anything
         with open("/proc/uptime", encoding="ascii") as file:
             system_uptime_s = float(file.read().split()[0])
-    except (FileNotFoundError, ProcessLookupError):
+    except FileNotFoundError, ProcessLookupError:
         return None
     state = fields[0]
     threads = fields[17]

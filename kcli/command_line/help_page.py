@@ -226,7 +226,7 @@ def _placeholder(option: click.Option) -> str:
     return "TEXT" if option.type is click.STRING else "N"
 
 
-def _has_many_choices(value_type: "click.Choice[str]") -> bool:
+def _has_many_choices(value_type: click.Choice[str]) -> bool:
     return len("|".join(map(str, value_type.choices))) > MAX_CHOICES_WIDTH
 
 

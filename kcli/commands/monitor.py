@@ -174,7 +174,7 @@ def _read_password() -> str:
     return password
 
 
-def _monitored_clusters(connection: Connection, contexts: Sequence[str]) -> "list[MonitoredCluster]":
+def _monitored_clusters(connection: Connection, contexts: Sequence[str]) -> list[MonitoredCluster]:
     """Return this command's cluster, followed by the clusters of the other contexts."""
     from kcli.monitor.monitored_cluster import MonitoredCluster  # not needed for --help
 
@@ -187,7 +187,7 @@ def _monitored_clusters(connection: Connection, contexts: Sequence[str]) -> "lis
     return clusters
 
 
-def _current_state(cluster: "MonitoredCluster", interval: float) -> Report:
+def _current_state(cluster: MonitoredCluster, interval: float) -> Report:
     from kcli.monitor import doctor_loop, json_output, poll_loop, text
 
     with cluster.connect() as admin:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 MOST_BYTES, LONGEST_REMEMBERED = 1 << 20, 1 << 16
 
 
-def open_history(name: str) -> "History":
+def open_history(name: str) -> History:
     """Return the input history stored as `name` in kcli's state directory.
 
     If the stored history is unusable, return an in-memory history.
@@ -37,6 +37,6 @@ def open_history(name: str) -> "History":
                 file.seek(0)
                 file.write(b"\n#" + recent)
                 file.truncate()
-    except (OSError, Failure):
+    except OSError, Failure:
         return InMemoryHistory()
     return BestEffortHistory(path)

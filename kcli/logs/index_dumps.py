@@ -271,7 +271,7 @@ def _largest_timestamp(batch: SegmentBatch, path: str) -> int:
             data = checked_records.decompressed_records(batch, header)
             try:
                 times = [header.base_timestamp + span[1] for span in record_spans.find_spans(data, header.count)]
-            except (record_spans.NeedsCheckedRead, IndexError):
+            except record_spans.NeedsCheckedRead, IndexError:
                 times = [record.timestamp_ms for record in checked_records.read_records(data, header)]
             times = [header.max_timestamp] if header.has_append_time else times
     except UnreadableBatch as error:

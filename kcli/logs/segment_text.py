@@ -76,7 +76,7 @@ class SegmentText:
         if not head.is_control and (contents is None or contents.is_text):
             try:
                 self._output(self._fast_text(data, head))
-            except (record_spans.NeedsCheckedRead, IndexError, UnicodeDecodeError):
+            except record_spans.NeedsCheckedRead, IndexError, UnicodeDecodeError:
                 pass  # the loop below handles unusual records
             else:
                 return

@@ -10,7 +10,7 @@ if TYPE_CHECKING:
     from kcli.manifests.initial_manifest import InitialManifest
 
 
-def _read(ctx: click.Context, param: click.Parameter, paths: tuple[str, ...]) -> "InitialManifest | None":
+def _read(ctx: click.Context, param: click.Parameter, paths: tuple[str, ...]) -> InitialManifest | None:
     """Read the --manifest files while options are parsed, so that mistakes are reported before anything is started."""
     if not paths or ctx.resilient_parsing:
         return None

@@ -72,5 +72,5 @@ def _read_counters(route: Route, host: str, port: int) -> TrafficCounters | None
         page = metrics_listener.samples(route, host, port, traffic.METRICS, METRICS_TIMEOUT_S)
         return traffic.parse_counters(page, time.monotonic_ns() // 1_000_000)
     # The parser raises ValueError or IndexError for a page that it cannot read.
-    except (Failure, ValueError, IndexError):
+    except Failure, ValueError, IndexError:
         return None

@@ -27,7 +27,7 @@ class ClusterChange(NamedTuple):
     what: str = ""
     names: tuple[str, ...] = ()
 
-    def without(self, names: Collection[str]) -> list["ClusterChange"]:
+    def without(self, names: Collection[str]) -> list[ClusterChange]:
         """Return the event for the other names; nothing if none is left."""
         if not names:
             return [self]

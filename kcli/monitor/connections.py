@@ -29,7 +29,7 @@ class ClosableConnection(H11Protocol):
         self.last_received_at = self.loop.time()
         super().data_received(data)
 
-    def _longest_idle(self) -> "ClosableConnection | None":
+    def _longest_idle(self) -> ClosableConnection | None:
         """Return the connection that has been idle longest, or None if all have a request in progress."""
         connections = cast("set[ClosableConnection]", self.connections)
         idle = [connection for connection in connections if connection._is_idle()]

@@ -24,7 +24,7 @@ class Resets(NamedTuple):
     reset_ms: Mapping[str, int] = {}
     moved_ms: Mapping[str, int] = {}
 
-    def after(self, previous: Poll, poll: Poll, announced: Collection[str] = ()) -> "Resets":
+    def after(self, previous: Poll, poll: Poll, announced: Collection[str] = ()) -> Resets:
         """Return the state updated with a new poll. `announced` has the groups that the monitor itself is resetting."""
         now_ms = poll.clock_ms
         reset_ms = {group: ms for group, ms in self.reset_ms.items() if now_ms - ms < REMEMBERED_MS}

@@ -134,7 +134,7 @@ def latency_result(run: RunStats, options: Mapping[str, object], client: Mapping
 
 
 def share_consumer_result(
-    run: "ShareConsumersResult", options: Mapping[str, object], client: Mapping[str, str]
+    run: ShareConsumersResult, options: Mapping[str, object], client: Mapping[str, str]
 ) -> dict[str, Any]:
     """The result of share-consumer-perf-test, with the options of the run and the configs of its `client`."""
     records, size = (

@@ -98,7 +98,7 @@ class Latencies:
             self.add(max(first_ms - indexes[start] * gap_ms, 0), stop - start)
             start = stop
 
-    def join(self, other: "Latencies") -> None:
+    def join(self, other: Latencies) -> None:
         for us, count in other.counts.items():
             self.counts[us] = self.counts.get(us, 0) + count
         self.max_us = max((latencies.max_us for latencies in (self, other) if latencies.records), default=0)
@@ -149,7 +149,7 @@ class StatsWindow(NamedTuple):
     def average_ms(self) -> float:
         return self.total_ms / self.records if self.records else float("nan")
 
-    def plus(self, other: Self) -> "StatsWindow":
+    def plus(self, other: Self) -> StatsWindow:
         """Combine the statistics that two benchmark processes collected for the same reporting interval."""
         return StatsWindow(
             start_ms=min(self.start_ms, other.start_ms),
@@ -186,7 +186,7 @@ class Interval(NamedTuple):
     begins_steady_state: bool = False
     joining_ms: int = 0
 
-    def plus(self, other: "Interval") -> "Interval":
+    def plus(self, other: Interval) -> Interval:
         return Interval(
             self.window.plus(other.window),
             self.begins_steady_state or other.begins_steady_state,
@@ -219,7 +219,7 @@ class _Counts:
         if max_ms > self.max_ms:
             self.max_ms = max_ms
 
-    def join(self, other: "_Counts") -> None:
+    def join(self, other: _Counts) -> None:
         self.add(other.records, other.bytes, other.total_ms, other.max_ms)
 
     def window(self, start_ms: float, elapsed_ms: float) -> StatsWindow:
@@ -288,7 +288,7 @@ class RunStats:
             for counts, (start_ms, end_ms) in zip(all_counts, pairwise(edges_ms), strict=True)
         ]
 
-    def join(self, other: "RunStats") -> None:
+    def join(self, other: RunStats) -> None:
         """Add the finished measurement of a process that ran beside this one, and did not start before it."""
         self.end_ms = max(self.end_ms, other.end_ms)
         self.latencies.join(other.latencies)

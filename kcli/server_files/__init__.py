@@ -179,5 +179,5 @@ def config_manuals(kind: str) -> dict[str, ConfigManual]:
     return manuals
 
 
-def _listed(table: "Table") -> Collection[str]:
+def _listed(table: Table) -> Collection[str]:
     return [name for name, config in table.items() if not config.internal]

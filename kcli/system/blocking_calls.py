@@ -61,7 +61,7 @@ def in_thread(function: Callable[Arguments, Result]) -> Callable[Arguments, Resu
     return call
 
 
-def call_beside(function: Callable[[], Result], iterate: StepLoop) -> "Future[Result]":
+def call_beside(function: Callable[[], Result], iterate: StepLoop) -> Future[Result]:
     """Call a function in another thread, and return its finished future. Meanwhile `iterate` gets a step every STEP_S.
 
     If `iterate` raises, the call is abandoned, and does not delay the end of the process.
@@ -84,7 +84,7 @@ def call_beside(function: Callable[[], Result], iterate: StepLoop) -> "Future[Re
     return future
 
 
-def is_done(future: "Future[Result]", timeout_s: float | None) -> bool:
+def is_done(future: Future[Result], timeout_s: float | None) -> bool:
     """Wait for a call in another thread, and return whether it has ended."""
 
     def ends_within(step_s: float | None) -> bool:
@@ -97,6 +97,6 @@ def is_done(future: "Future[Result]", timeout_s: float | None) -> bool:
     return wait(ends_within, timeout_s)
 
 
-def result_of(future: "Future[Result]") -> Result:
+def result_of(future: Future[Result]) -> Result:
     is_done(future, None)
     return future.result()

@@ -61,7 +61,7 @@ def shared_memory(size: int) -> Iterator[Memory]:
 
 
 @contextmanager
-def starting() -> Iterator["Context"]:
+def starting() -> Iterator[Context]:
     """Yield this system's context of multiprocessing. Start its processes within this block."""
     import multiprocessing
 

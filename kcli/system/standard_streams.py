@@ -62,7 +62,7 @@ if sys.platform == "win32":
         def is_writable(self, wait_ms: float) -> bool:
             raise OSError("Windows cannot tell whether an output has room: use threaded_output")
 
-    def threaded_output(file: int) -> "ThreadedOutput | None":
+    def threaded_output(file: int) -> ThreadedOutput | None:
         poll = OutputPoll(file)
         return threaded_streams.ThreadedOutput(file, windows_streams.write_in_this_thread, lambda: poll.is_closed)
 
@@ -110,7 +110,7 @@ else:
                 return bool(select.select([], [self._file], [], wait_ms / 1000)[1])
             return bool(self._poll.poll(wait_ms))
 
-    def threaded_output(file: int) -> "ThreadedOutput | None":
+    def threaded_output(file: int) -> ThreadedOutput | None:
         """Return an output that writes in a thread; None if `OutputPoll` can tell when a write would block."""
         return None
 

@@ -17,7 +17,7 @@ class LongFraction(float):
 
     text: str
 
-    def __new__(cls, text: str) -> "LongFraction":
+    def __new__(cls, text: str) -> LongFraction:
         number = super().__new__(cls, text)
         number.text = text
         return number

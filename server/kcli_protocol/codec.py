@@ -107,7 +107,7 @@ def _decoder(source: Source, name: str) -> Decoder:
     def decode(buffer: Buffer, at: int = 0) -> tuple[Any, int]:
         try:
             return inner(view(buffer), at, len(buffer))
-        except (IndexError, packing.error):
+        except IndexError, packing.error:
             raise Malformed(f"the message ends inside {name}") from None
         except UnicodeDecodeError:
             raise Malformed(f"a string of {name} is not UTF-8") from None

@@ -32,7 +32,7 @@ class Portions(NamedTuple):
     portions: Iterator[list[Any]]
 
     @classmethod
-    def of(cls, message: Any, field: str) -> "Portions":
+    def of(cls, message: Any, field: str) -> Portions:
         """Split the list `field` of a message into chunks of ROWS entries, to be encoded one chunk at a time."""
         entries = getattr(message, field)
         return cls(

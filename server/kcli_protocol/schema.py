@@ -55,7 +55,7 @@ class Field:
     def __init__(
         self,
         name: str,
-        type: "str | Struct",
+        type: str | Struct,
         array: bool = False,
         nullable: bool = False,
         tag: int | None = None,
@@ -106,7 +106,7 @@ def _min_field_bytes(struct: Struct, field: Field) -> int:
     return SIZES[FORMATS[field.type]]
 
 
-def zero(kind: "str | Struct", array: bool) -> object:
+def zero(kind: str | Struct, array: bool) -> object:
     """Return the implicit default for a field of type `kind`, such as 0, an empty string or an empty array."""
     if array:
         return ()

@@ -154,7 +154,7 @@ def defaults_of(make: Callable[..., Any]) -> dict[str, object] | None:
     return {name: parameter.default for name, parameter in parameters.items()}
 
 
-def _default(field: "dataclasses.Field[Any]") -> object:
+def _default(field: dataclasses.Field[Any]) -> object:
     if field.default_factory is not dataclasses.MISSING:
         return field.default_factory()
     return REQUIRED if field.default is dataclasses.MISSING else field.default

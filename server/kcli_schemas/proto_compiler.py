@@ -151,7 +151,7 @@ def _from_base64(name: str, text: str) -> FileDescriptorProto | None:
     """Decode a base64 FileDescriptorProto. Return None if the text is not a descriptor."""
     try:
         file = FileDescriptorProto.FromString(base64.b64decode(text.strip(), validate=True))
-    except (binascii.Error, ValueError, DecodeError):
+    except binascii.Error, ValueError, DecodeError:
         return None
     file.name = name
     return file if text.strip() else None

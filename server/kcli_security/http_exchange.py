@@ -79,7 +79,7 @@ def _retry_after_s(response: HTTPError) -> int | None:
         return int(retry_after)
     try:
         wait = parsedate_to_datetime(retry_after) - parsedate_to_datetime(response.headers.get("Date", ""))
-    except (ValueError, TypeError, OverflowError):  # TypeError: only one of the dates has a time zone
+    except ValueError, TypeError, OverflowError:  # TypeError: only one of the dates has a time zone
         return None
     return max(0, int(wait.total_seconds()))
 

@@ -113,7 +113,7 @@ def _seconds(value: Any) -> float | None:
     """The value of `expires_in`, which some servers send as text; None if it is invalid."""
     try:
         seconds = float(value)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return None
     return seconds if math.isfinite(seconds) and seconds >= 0 else None
 

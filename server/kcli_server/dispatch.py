@@ -53,7 +53,7 @@ MAX_OPAQUE_ENTRIES = 100_000
 LONG_REQUEST_BYTES = 64 * 1024  # longer requests are decoded in several turns of the event loop
 
 
-def client_session(broker: Broker, client: ClientConnection, plane: int) -> "ClientSession":
+def client_session(broker: Broker, client: ClientConnection, plane: int) -> ClientSession:
     """The session of one client, with authorization if an authorizer is configured."""
     return (
         ClientSession(broker, client, plane)

@@ -319,7 +319,7 @@ def main() -> int:
         with tempfile.TemporaryDirectory(prefix="kcli-releases-") as directory:
             try:
                 CHECKS[name](version, Path(directory, name))
-            except (AssertionError, TimeoutError):
+            except AssertionError, TimeoutError:
                 traceback.print_exc()
                 failures.append(
                     f"To repeat: {sys.executable} -m tests.campaigns.kafka_releases {version} --only {name}"

@@ -310,5 +310,5 @@ def _admin(node: Node) -> Any:
     return rdkafka.AdminClient({"bootstrap.servers": node.bootstrap, "log_level": 0})
 
 
-def _tail(done: "subprocess.CompletedProcess[bytes]") -> str:
+def _tail(done: subprocess.CompletedProcess[bytes]) -> str:
     return f"exit {done.returncode}: {(done.stdout + done.stderr).decode(errors='replace').strip()[-600:]}"

@@ -49,7 +49,7 @@ class Services:
         self.addresses["kafka"] = cluster.brokers[0].bootstrap
         self.work = work
 
-    def call(self, service: str, command: str) -> "subprocess.CompletedProcess[bytes]":
+    def call(self, service: str, command: str) -> subprocess.CompletedProcess[bytes]:
         args = [*shlex.split(command), "--bootstrap-server", self.addresses[service]]
         if args[0] in NEED_A_PROCESS:
             return kcli_process(*args, stdin=b"a record\n", cwd=self.work)

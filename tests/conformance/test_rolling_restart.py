@@ -65,7 +65,7 @@ class Load:
         self._consumer.assign([TopicPartition("t", partition, 0) for partition in range(PARTITIONS)])
         self._threads = [threading.Thread(target=body) for body in (self._produce, self._consume)]
 
-    def __enter__(self) -> "Load":
+    def __enter__(self) -> Load:
         for thread in self._threads:
             thread.start()
         until(lambda: self.read, 60, "the first record")

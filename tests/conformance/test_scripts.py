@@ -67,7 +67,7 @@ def terminal() -> Iterator[Terminal]:
     os.close(terminal.theirs)
 
 
-def captured(call: str, terminal: Terminal) -> "subprocess.Popen[bytes]":
+def captured(call: str, terminal: Terminal) -> subprocess.Popen[bytes]:
     """Start `output=$(CALL 2>&1)` on a terminal."""
     command = [sys.executable, "-m", "kcli", *call.split()]
     return subprocess.Popen(command, stdin=terminal.theirs, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)

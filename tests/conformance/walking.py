@@ -46,7 +46,7 @@ def walk(make: Make, *, theirs: bool) -> Callable[[Bench], str]:
         with Cluster(directory / "nodes", brokers=NODES, make=make) as cluster:
             place = records.Place(directory, cluster.bootstrap)
 
-            def run(tool: str, args: Sequence[str], stdin: bytes) -> "subprocess.CompletedProcess[bytes]":
+            def run(tool: str, args: Sequence[str], stdin: bytes) -> subprocess.CompletedProcess[bytes]:
                 if theirs:
                     return kafka.tool(tool, *args, stdin=stdin, cwd=directory)
                 return kcli(tool, *args, stdin=stdin, cwd=directory, XDG_STATE_HOME=str(directory))

@@ -53,7 +53,7 @@ class Worker:
                     consumer.commit(record, asynchronous=False)
 
     @contextmanager
-    def running(self) -> Iterator["Worker"]:
+    def running(self) -> Iterator[Worker]:
         """Run in a thread during a `with` block. Its exception, if any, is raised at the end."""
         with ThreadPoolExecutor() as threads:
             result = threads.submit(self.run)

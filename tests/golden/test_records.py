@@ -59,7 +59,7 @@ def _play(path: Path, calls: Calls, command: str, complaints: records.Complaints
     printed_lines, wrong = [], []
     with place_for(text, Broker) as place:
 
-        def call(tool: str, args: Sequence[str], stdin: bytes) -> "subprocess.CompletedProcess[bytes]":
+        def call(tool: str, args: Sequence[str], stdin: bytes) -> subprocess.CompletedProcess[bytes]:
             kcli = calls.kcli if any(part in tool for part in NEED_A_PROCESS) else in_process.kcli
             return kcli([command.format(tool), *args], stdin, place.work)
 

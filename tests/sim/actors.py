@@ -142,7 +142,7 @@ class Producer:
             if waiting:
                 await self._scene.pause()
 
-    def _response_handler(self, pending: "Batch", window: "list[Batch]", settled: set[int]) -> Callable[[Any], None]:
+    def _response_handler(self, pending: Batch, window: list[Batch], settled: set[int]) -> Callable[[Any], None]:
         def on_response(response: produce.ProduceResponse) -> None:
             first = all(id(earlier) in settled for earlier in window[: window.index(pending)])
             if self._settled(pending.values, response, first=first):

@@ -23,7 +23,7 @@ class Broken(Exception):
 
 
 class _Waiting(NamedTuple):
-    future: "asyncio.Future[Any]"
+    future: asyncio.Future[Any]
     api_key: int
     version: int
     heard: Callable[[Any], None]
@@ -60,7 +60,7 @@ class Connection(asyncio.Protocol):
 
     def send(
         self, api_key: int, version: int, request: Any, on_response: Callable[[Any], None] = lambda response: None
-    ) -> "asyncio.Future[Any]":
+    ) -> asyncio.Future[Any]:
         """Send a request, and return a future.
 
         `on_response` gets the response on arrival, before anything else runs.

@@ -61,7 +61,7 @@ class Fault:
 
 
 class MemoryFile:
-    def __init__(self, disk: "MemoryDisk", path: str, inode: Inode) -> None:
+    def __init__(self, disk: MemoryDisk, path: str, inode: Inode) -> None:
         self._disk, self._path, self._inode = disk, path, inode
         self._age, self._open = disk.age, True
         disk.open_files += 1
@@ -123,7 +123,7 @@ class MemoryFile:
 
 
 class MemoryLock:
-    def __init__(self, disk: "MemoryDisk", path: str) -> None:
+    def __init__(self, disk: MemoryDisk, path: str) -> None:
         self._disk, self._path, self._age = disk, path, disk.age
 
     def release(self) -> None:
@@ -132,7 +132,7 @@ class MemoryLock:
 
 
 class _Session:
-    def __init__(self, disk: "MemoryDisk") -> None:
+    def __init__(self, disk: MemoryDisk) -> None:
         self._disk, self._age = disk, disk.age
 
     def __getattr__(self, name: str) -> Any:
@@ -293,7 +293,7 @@ class MemoryDisk:
     def drop_caches(self) -> None:
         self.uncached = set(self._names.nodes)
 
-    def crashed(self, rng: Random, temper: Temper | None = None) -> "MemoryDisk":
+    def crashed(self, rng: Random, temper: Temper | None = None) -> MemoryDisk:
         """Return a copy of this disk as it is after a crash; this disk does not change."""
         crashed_disk = MemoryDisk(self._timestamp_ms, rng)
         crashed_disk._names, crashed_disk._durable, crashed_disk._unsynced = self._names, self._durable, self._unsynced

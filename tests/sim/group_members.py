@@ -55,7 +55,7 @@ class Ledger:
 
     heard: Callable[[], None]
 
-    members: list["Member"] = field(default_factory=list)
+    members: list[Member] = field(default_factory=list)
     owners: dict[tuple[int, Place], str] = field(default_factory=dict)
     ousted: dict[tuple[str, int, Place], int] = field(default_factory=dict)
     time: int = 0  # a logical clock that counts the assignments sent to members
@@ -73,7 +73,7 @@ class Ledger:
             if owner != member:
                 self.ousted.setdefault((owner, generation, partition), self.time)
 
-    def reads(self, reader: "Member", partitions: Iterable[Place]) -> None:
+    def reads(self, reader: Member, partitions: Iterable[Place]) -> None:
         """Record that `reader` got partitions, and assert that no other member whose session may be live has them."""
         now = asyncio.get_running_loop().time()
         for member in self.members:

@@ -60,7 +60,7 @@ class Inode:
     def synced(self) -> bytes:
         return bytes(self._durable)
 
-    def after_crash(self, rng: Random, temper: Temper) -> "Inode":
+    def after_crash(self, rng: Random, temper: Temper) -> Inode:
         if temper is Temper.KEEP:
             survivor = Inode(bytes(self.seen))
         else:
@@ -158,7 +158,7 @@ class Names:
                     self._take(new)
                 self._move(path, new)
 
-    def copy(self) -> "Names":
+    def copy(self) -> Names:
         return Names(dict(self.nodes), {path: dict(names) for path, names in self.children.items()})
 
     def _put(self, path: str, inode: Inode | None) -> None:

@@ -167,7 +167,7 @@ class SimNetwork(Network):
                         return None
                     self._changed.clear()
                     await self._changed.wait()
-        except (TimeoutError, OSError):
+        except TimeoutError, OSError:
             return None
         versions = read_versions(bytes(socket.received[4:]), 3, str(address))
         socket.received.clear()

@@ -152,7 +152,7 @@ class SimLoop(asyncio.SelectorEventLoop):
             if not handle._cancelled:
                 try:
                     handle._context.run(handle._callback, *handle._args)
-                except (SystemExit, KeyboardInterrupt):
+                except SystemExit, KeyboardInterrupt:
                     raise
                 except BaseException as error:
                     self.call_exception_handler({"message": "a callback failed", "exception": error})

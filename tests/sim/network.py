@@ -37,7 +37,7 @@ class MemoryNetwork:
         self._transports: list[MemoryTransport] = []
         self._next_port = FIRST_EPHEMERAL_PORT
 
-    def host(self, name: str) -> "Host":
+    def host(self, name: str) -> Host:
         return Host(self, name)
 
     def cut(self, source: str, target: str) -> None:
@@ -89,7 +89,7 @@ class MemoryNetwork:
         self._transports = [t for t in self._transports if not t.gone]
         return sum(t.source == name for t in self._transports)
 
-    def join(self, ours: asyncio.BaseProtocol, source: str, listener: "Listener") -> None:
+    def join(self, ours: asyncio.BaseProtocol, source: str, listener: Listener) -> None:
         theirs = listener.context.run(listener.make)
         address = (source, self.free_port())
         remote = MemoryTransport(self, ours, contextvars.copy_context(), address, listener.address)

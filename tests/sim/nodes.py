@@ -37,7 +37,7 @@ DATA = "/data"
 class SimNode:
     """One simulated node: its process, and the disk and clock that outlive the process."""
 
-    def __init__(self, world: "SimNodes", node_id: int, roles: str) -> None:
+    def __init__(self, world: SimNodes, node_id: int, roles: str) -> None:
         self.id, self.roles, self.host = node_id, roles, f"node{node_id}"
         self.clock = SimClock(uptime_ms=world.rng.randrange(1 << 40), skew_ms=world.rng.randrange(-500, 500))
         self.disk = MemoryDisk(self.clock.timestamp_ms, world.rng)
@@ -116,7 +116,7 @@ class SimNodes:
         self.network.restore(node.host)
         node.process, node.up = Process(node.host, node.slow_s), asyncio.Event()
 
-        def ended(task: "asyncio.Task[None]") -> None:
+        def ended(task: asyncio.Task[None]) -> None:
             error = None if task.cancelled() else task.exception()
             if error is not None and not isinstance(error, Killed):
                 where = "".join(traceback.format_exception(error)[-3:])

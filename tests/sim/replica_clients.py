@@ -38,13 +38,13 @@ class Batch(NamedTuple):
 
 
 class _Client:
-    def __init__(self, world: "World", name: str) -> None:
+    def __init__(self, world: World, name: str) -> None:
         self.world, self.name = world, name
         self._seen = 0  # index of the metadata image that the client uses
         self._question = 0
         self._waits = False
 
-    def _target(self) -> "Replica":
+    def _target(self) -> Replica:
         """Return the leader according to the client's metadata, which is sometimes refreshed first."""
         world = self.world
         if world.rng.random() < 0.7:
@@ -73,7 +73,7 @@ class Writer(_Client):
     producer's last batches.
     """
 
-    def __init__(self, world: "World", name: str, producer_id: int, width: int) -> None:
+    def __init__(self, world: World, name: str, producer_id: int, width: int) -> None:
         super().__init__(world, name)
         self._producer_id, self._width = producer_id, width
         self._window: list[Batch] = []
@@ -113,7 +113,7 @@ class Writer(_Client):
             for value in values:
                 self.world.note("invoke", "send", self.name, value=value)
 
-    def _arrive(self, target: "Replica", request_id: int, window: tuple[Batch, ...], producer_id: int) -> None:
+    def _arrive(self, target: Replica, request_id: int, window: tuple[Batch, ...], producer_id: int) -> None:
         """On the broker: append the batches in order, up to the first one that is rejected."""
         partition = target.partition
         code = ErrorCode.NONE
@@ -141,7 +141,7 @@ class Writer(_Client):
         records = [batch.Record(0, self.world.clock.timestamp_ms(), None, value.encode()) for value in pending.values]
         return bytearray(build(records, producer_id=producer_id, producer_epoch=0, base_sequence=pending.base_sequence))
 
-    def _done(self, target: "Replica", pending: Batch, base_offset: int, producer_id: int) -> None:
+    def _done(self, target: Replica, pending: Batch, base_offset: int, producer_id: int) -> None:
         """On the broker: the batch is committed, and the response is sent."""
 
         def on_response() -> None:
@@ -165,7 +165,7 @@ class Writer(_Client):
 class Reader(_Client):
     """A consumer that fetches the partition from the beginning and queries its end offset."""
 
-    def __init__(self, world: "World", name: str) -> None:
+    def __init__(self, world: World, name: str) -> None:
         super().__init__(world, name)
         self.position = 0
 
@@ -181,7 +181,7 @@ class Reader(_Client):
             self.world.note("invoke", "end", self.name)
             self.world.send(self.name, target.node, lambda: self._find(target, request_id))
 
-    def _fetch(self, target: "Replica", request_id: int, at: int) -> None:
+    def _fetch(self, target: Replica, request_id: int, at: int) -> None:
         partition, world = target.partition, self.world
         if partition is None:
             return
@@ -208,7 +208,7 @@ class Reader(_Client):
         if polled:
             self.world.note("ok", "poll", self.name, records=tuple(polled), start=at)
 
-    def _find(self, target: "Replica", request_id: int) -> None:
+    def _find(self, target: Replica, request_id: int) -> None:
         """On the broker: look up the latest offset with the production ListOffsets handler."""
         if target.partition is None:
             return

@@ -38,7 +38,7 @@ PREFERRED = 0
 
 
 class Controller:
-    def __init__(self, world: "World") -> None:
+    def __init__(self, world: World) -> None:
         self.images = [Image()]
         self.elections = 0
         self._world = world
@@ -94,7 +94,7 @@ class Controller:
     def _directory(node: NodeId) -> DirectoryId:
         return DirectoryId(UUID(int=1000 + node))
 
-    def register(self, replica: "Replica") -> None:
+    def register(self, replica: Replica) -> None:
         """Register a broker again; after a clean stop it sends the epoch of its last registration."""
         self._incarnations += 1
         request = BrokerRegistrationRequest(
@@ -117,7 +117,7 @@ class Controller:
     def fence(self, node: NodeId) -> None:
         self.commit(*brokers.fence_broker(self.image, STATIC, node).records)
 
-    def unfence(self, replica: "Replica") -> None:
+    def unfence(self, replica: Replica) -> None:
         self.commit(*brokers.unfence_broker(self.image, STATIC, replica.node).records)
 
     def recover(self) -> None:
@@ -131,7 +131,7 @@ class Controller:
         request = ElectLeadersRequest(PREFERRED, [TopicPartitions("t", [0])])
         self.commit(*elect_leaders.elect_leaders(self.image, STATIC, request).records)
 
-    def proposal(self, replica: "Replica", partition: Partition, proposed: ProposeIsr) -> Callable[[], bool]:
+    def proposal(self, replica: Replica, partition: Partition, proposed: ProposeIsr) -> Callable[[], bool]:
         """Return a function that sends or resends the AlterPartition request.
 
         The function returns False once the proposal is obsolete.

@@ -25,7 +25,7 @@ class Clock:
 class Died(BaseException):
     """Raised when a replica's process crashes in the middle of a disk operation."""
 
-    def __init__(self, replica: "Replica") -> None:
+    def __init__(self, replica: Replica) -> None:
         self.replica = replica
 
 

@@ -28,13 +28,13 @@ FIRST, SECOND, THIRD = NODES
 class Cast(NamedTuple):
     """The leader and the two followers."""
 
-    leader: "Replica"
-    one: "Replica"
-    other: "Replica"
+    leader: Replica
+    one: Replica
+    other: Replica
 
 
 class Plots:
-    def __init__(self, world: "World") -> None:
+    def __init__(self, world: World) -> None:
         self._world = world
         self._all = (
             self._tail_below_min_isr,
@@ -244,7 +244,7 @@ class Plots:
         }
         return known and registration.leader >= 0 and len(registration.isr) == len(NODES) and len(ends) == 1
 
-    def _prepare_isr_expansion(self, joiner: "Replica", leader: "Replica", other: "Replica") -> "list[Message]":
+    def _prepare_isr_expansion(self, joiner: Replica, leader: Replica, other: Replica) -> list[Message]:
         """Commit records without `joiner`, let it catch up, and return the undelivered proposals to add it.
 
         The proposals add `joiner` to the ISR.
@@ -259,7 +259,7 @@ class Plots:
         late = self._fetch(joiner)
         return late + self._fetch(joiner)
 
-    def _deliver_metadata(self, *replicas: "Replica") -> None:
+    def _deliver_metadata(self, *replicas: Replica) -> None:
         """Deliver the newest metadata to the brokers, and acknowledgements to the clients."""
         for replica in replicas:
             if replica.partition is not None:
@@ -267,32 +267,32 @@ class Plots:
                     self._capture_messages(partial(self._world.publish, replica, len(self._world.images) - 1))
                 )
 
-    def _fence(self, *replicas: "Replica") -> None:
+    def _fence(self, *replicas: Replica) -> None:
         for replica in replicas:
             self._world.tell(f"node {replica.node} is fenced")
             self._world.controller.fence(replica.node)
 
-    def _unfence(self, replica: "Replica") -> None:
+    def _unfence(self, replica: Replica) -> None:
         self._deliver_metadata(replica)
         self._world.controller.unfence(replica)
 
-    def _elect(self, chosen: "Replica") -> None:
+    def _elect(self, chosen: Replica) -> None:
         """Make this replica the only one that can be elected."""
         self._unfence(chosen)
         self._fence(*(self._world.replicas[node] for node in NODES if node != chosen.node))
         self._deliver_metadata(chosen)
         self._read()
 
-    def _lose_power(self, replica: "Replica") -> None:
+    def _lose_power(self, replica: Replica) -> None:
         """Cut the power of a broker: it loses its unsynced data."""
         self._world.crash(replica, power=True, temper=Temper.LOSE)
 
-    def _restart(self, replica: "Replica") -> None:
+    def _restart(self, replica: Replica) -> None:
         self._world.rise(replica)
         self._unfence(replica)
         self._deliver_metadata(replica)
 
-    def _fetch(self, replica: "Replica", *, deliver_response: bool = True, max_bytes: int = 1_000) -> "list[Message]":
+    def _fetch(self, replica: Replica, *, deliver_response: bool = True, max_bytes: int = 1_000) -> list[Message]:
         """Deliver a fetch to the leader, and optionally its response; return the leader's undelivered ISR proposals."""
         proposals = []
         for request in self._capture_messages(lambda: self._world.fetch(replica, max_bytes)):
@@ -303,7 +303,7 @@ class Plots:
                     self._deliver([message])
         return proposals
 
-    def _write(self, leader: "Replica", writer: "Writer | None" = None) -> None:
+    def _write(self, leader: Replica, writer: Writer | None = None) -> None:
         """Let a producer append a batch to the leader's log."""
         assert leader.partition is not None
         before = leader.partition.leo
@@ -317,7 +317,7 @@ class Plots:
         for reader in self._world.readers * READS:
             self._deliver(self._capture_messages(reader.act))
 
-    def _capture_messages(self, act: Callable[[], object]) -> "list[Message]":
+    def _capture_messages(self, act: Callable[[], object]) -> list[Message]:
         """Call `act`, and return the messages that it sends, removed from the network."""
         at = len(self._world.wire)
         act()
@@ -325,7 +325,7 @@ class Plots:
         del self._world.wire[at:]
         return messages
 
-    def _deliver(self, messages: "list[Message]") -> None:
+    def _deliver(self, messages: list[Message]) -> None:
         """Deliver these messages, and all messages that are sent as a result."""
         while messages:
             message, *messages = messages

@@ -15,14 +15,14 @@ Message = tuple[Host, Host, Callable[[], None]]
 
 
 class Troubles:
-    def __init__(self, world: "World") -> None:
+    def __init__(self, world: World) -> None:
         self._world = world
 
-    def may_lose_power(self, replica: "Replica") -> bool:
+    def may_lose_power(self, replica: Replica) -> bool:
         """Return whether a host may lose its page cache: only while another replica in the ISR has all records."""
         return bool(set(self._world.controller.registration.isr) - {replica.node})
 
-    def strike(self, replica: "Replica") -> None:
+    def strike(self, replica: Replica) -> None:
         chance = self._world.rng.random()
         if chance < 0.3:
             self._world.tell(f"node {replica.node} is fenced")

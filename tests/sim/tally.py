@@ -19,7 +19,7 @@ class Tally:
     elections: int = 0
     faults: int = 0
 
-    def __add__(self, other: "Tally") -> "Tally":
+    def __add__(self, other: Tally) -> Tally:
         return Tally(*(getattr(self, f.name) + getattr(other, f.name) for f in fields(Tally)))
 
     def __str__(self) -> str:

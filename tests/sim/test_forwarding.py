@@ -38,7 +38,7 @@ async def delete(nodes: SimNodes, name: str) -> ErrorCode:
 
 
 async def kill_controller_before_response(
-    nodes: SimNodes, request: "asyncio.Task[object]", topic: str, *, exists: bool
+    nodes: SimNodes, request: asyncio.Task[object], topic: str, *, exists: bool
 ) -> None:
     """Kill the controller once it has applied `request`; neither its response nor the metadata reaches the broker."""
     leader = nodes.leader()

@@ -124,7 +124,7 @@ def test_process_can_be_killed_from_within_its_own_task() -> None:
             _loop().kill(process)
             raise Killed
 
-        async def waits(task: "asyncio.Task[None]") -> None:
+        async def waits(task: asyncio.Task[None]) -> None:
             await task
             seen.append("woken")
 

@@ -65,7 +65,7 @@ async def test_acknowledged_schemas_keep_their_ids_when_the_schemas_topic_leader
         for size in range(node * 100, node * 100 + 15):
             try:
                 response = await registries.register(f"s{size}", fixed(size), node)
-            except (OSError, h11.RemoteProtocolError):
+            except OSError, h11.RemoteProtocolError:
                 await nodes.ready(node)
             else:
                 confirmed[size] = response["id"]

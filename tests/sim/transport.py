@@ -65,7 +65,7 @@ class MemorySocket:
 class MemoryTransport(asyncio.Transport):
     """One end of a connection. What it sends waits in `_unsent`, then in the peer's `_arriving`, then `_unread`."""
 
-    peer: "MemoryTransport"
+    peer: MemoryTransport
 
     def __init__(
         self,

@@ -137,7 +137,7 @@ class World:
         self.network.note(f"the node gave up: {reason}")
         await node.stop()
 
-    def _ended(self, task: "asyncio.Task[None]") -> None:
+    def _ended(self, task: asyncio.Task[None]) -> None:
         error = None if task.cancelled() else task.exception()
         if isinstance(error, CannotStart | UnusableDirectory | OSError | StorageFailed) and self.report.disk_faults:
             self.network.note(f"the node cannot start: {error}")
@@ -219,7 +219,7 @@ class World:
         self.disk.heal()
         self._crash_now()
 
-    async def _heal(self, actors: "list[asyncio.Task[None]]") -> None:
+    async def _heal(self, actors: list[asyncio.Task[None]]) -> None:
         self._operations_left = None
         for mending in self._mending:  # a disk repair also kills the node, which must not happen during the checks
             mending.cancel()
@@ -246,7 +246,7 @@ class World:
     def _places(self) -> list[Place]:
         return [Place(topic, index) for topic in TOPICS for index in range(2)]
 
-    def _actors(self) -> "list[asyncio.Task[None]]":
+    def _actors(self) -> list[asyncio.Task[None]]:
         mains = [self.admin.run]
         for number, place in enumerate(self._places()):
             mains += [

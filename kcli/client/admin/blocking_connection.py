@@ -40,7 +40,7 @@ MAY_BE_SLOW = "Check the port, and whether the broker or the link to it is slow.
 RENEWED = 0.85  # the usable share of a SASL session's lifetime: brokers close the connection when it ends
 # ReadTelemetry: kcli's broker lists it only for a client that sends its software name, as the first request does not.
 UNLISTED_VERSIONS = {10714: (0, 0)}
-OPEN_CONNECTIONS: "WeakSet[BlockingConnection]" = WeakSet()  # of all admin clients of the process
+OPEN_CONNECTIONS: WeakSet[BlockingConnection] = WeakSet()  # of all admin clients of the process
 UPDATE_METADATA = 6  # an API that only brokers with ZooKeeper have
 # The API versions that show Kafka 3.4 with ZooKeeper, and 3.5. With KRaft, 3.4 looks like 3.3.
 PIPELINING_WITH_TLS = {UPDATE_METADATA: 8, ApiKey.FETCH: 14}

@@ -43,7 +43,7 @@ def cluster(response: MetadataResponse) -> Cluster:
     return Cluster(response.cluster_id, response.controller_id if response.controller_id >= 0 else None, tuple(brokers))
 
 
-def described_cluster(response: "DescribeClusterResponse") -> Cluster:
+def described_cluster(response: DescribeClusterResponse) -> Cluster:
     brokers = sorted(
         Broker(broker.broker_id, broker.host, broker.port, broker.rack, broker.is_fenced) for broker in response.brokers
     )
@@ -55,7 +55,7 @@ def topics(entries: Iterable[MetadataResponseTopic]) -> tuple[Topic, ...]:
     return _topics(entries, _partitions)
 
 
-def described_topics(entries: "Iterable[DescribeTopicPartitionsResponseTopic]") -> tuple[Topic, ...]:
+def described_topics(entries: Iterable[DescribeTopicPartitionsResponseTopic]) -> tuple[Topic, ...]:
     """Return the topics in a DescribeTopicPartitions response, including their eligible leader replicas."""
     return _topics(entries, _described_partitions)
 

@@ -30,7 +30,7 @@ class Connection(NamedTuple):
     configs: Mapping[str, str]
     context: str | None = None
     pin: ClusterPin | None = None
-    wait: "BrokerWait | None" = None
+    wait: BrokerWait | None = None
     limits_calls: bool = False
 
     @property

@@ -51,7 +51,7 @@ def _addresses(host: str) -> set[str]:
     """The IP addresses of a host, with THIS_MACHINE for those of the loopback; empty if its name does not resolve."""
     try:
         resolved = socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return set()
     addresses = (ipaddress.ip_address(socket_address[0]) for *_, socket_address in resolved)
     return {THIS_MACHINE if address.is_loopback or address.is_unspecified else str(address) for address in addresses}

@@ -385,7 +385,7 @@ class BrokerConnection:
 
     # --- continuing on another socket
 
-    def continue_on(self, new_connection: "BrokerConnection", timeout_ms: float) -> None:
+    def continue_on(self, new_connection: BrokerConnection, timeout_ms: float) -> None:
         """Schedule a switch to the socket of `new_connection`, once the requests on the old socket are complete."""
 
         def on_final_response(bodies: Sequence[memoryview | None]) -> None:

@@ -20,7 +20,7 @@ RETRY_S = 0.1
 def resolves(host: str) -> bool:
     try:
         return bool(socket.getaddrinfo(host, None))
-    except (OSError, UnicodeError):
+    except OSError, UnicodeError:
         return False
 
 

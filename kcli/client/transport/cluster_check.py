@@ -66,7 +66,7 @@ def is_supported(versions: Mapping[int, tuple[int, int]]) -> bool:
 
 def check_broker(
     connected: socket.socket, expected: ExpectedBroker, client_id: str, deadline: Deadline
-) -> "ApiVersionsResponse | None":
+) -> ApiVersionsResponse | None:
     """Verify the cluster and node id on a new connection. Returns None if the broker is too old for that.
 
     Raises WrongBroker, WrongRule, Unreachable, BrokerError; OSError if the connection ends.

@@ -136,9 +136,7 @@ def run_all(calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS)
     return running.results() if running else {key: call() for key, call in calls.items()}
 
 
-def start_all(
-    calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS
-) -> "RunningCalls[Key, Result] | None":
+def start_all(calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS) -> RunningCalls[Key, Result] | None:
     """Start calls in threads, while the caller does something else. Returns None if no thread could be started."""
     running, threads = RunningCalls(calls), 0
     while threads < min(len(calls), limit, max_calls()) and _start_thread(running.run_remaining):

@@ -19,7 +19,7 @@ class PrintedRecords(NamedTuple):
     text: bytes
     next_offset: int
     count: int  # type: ignore[assignment]  # a field, where tuples have a method
-    split: Callable[[], Sequence["PrintedRecords"]] | None = None
+    split: Callable[[], Sequence[PrintedRecords]] | None = None
 
 
 class OutputQueue:

@@ -168,7 +168,7 @@ class DuplicateSearch(NamedTuple):
         return Findings(None if self.allows_duplicates else duplicates, newer_values)
 
     def _compare(
-        self, ranges: Sequence[OffsetRange], target: "_TargetReader", index: TargetIndex, *, is_compacted: bool
+        self, ranges: Sequence[OffsetRange], target: _TargetReader, index: TargetIndex, *, is_compacted: bool
     ) -> None:
         reader = self.source.read(self.source.existing_parts(ranges), rate=self.rate)
         # The copy itself reports the batches that cannot be read.

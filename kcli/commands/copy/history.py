@@ -34,16 +34,16 @@ class CopyHistory(NamedTuple):
     producer_ids: frozenset[int] = frozenset()
     targets: Mapping[TopicPartition, TargetHistory] = {}
 
-    def with_starts(self, ends: Mapping[TopicPartition, int]) -> "CopyHistory":
+    def with_starts(self, ends: Mapping[TopicPartition, int]) -> CopyHistory:
         """Add the target partitions that no run has known yet, with their end offsets."""
         return self._replace(targets={**{tp: TargetHistory(end) for tp, end in ends.items()}, **self.targets})
 
-    def with_producers(self, producer_ids: Iterable[int]) -> "CopyHistory":
+    def with_producers(self, producer_ids: Iterable[int]) -> CopyHistory:
         return self._replace(producer_ids=self.producer_ids.union(producer_ids))
 
     def after_round(
         self, ranges: Iterable[OffsetRange], left: Iterable[OffsetRange], records: Mapping[TopicPartition, int]
-    ) -> "CopyHistory":
+    ) -> CopyHistory:
         """Add a completed round, which has written `records` to each target partition."""
         targets = dict(self.targets)
         for tp in records.keys() & targets.keys():

@@ -140,7 +140,7 @@ class PositionFinder(NamedTuple):
 
     def _read_pairs(
         self, partitions: Collection[TopicPartition], state: CopyState
-    ) -> Iterator[tuple[TopicPartition, "_PartitionPair", Iterator[Original], Iterator[Stored]]]:
+    ) -> Iterator[tuple[TopicPartition, _PartitionPair, Iterator[Original], Iterator[Stored]]]:
         """Yield the records of each source partition and of its target, newest first. Raises Failure."""
         if not partitions:
             return

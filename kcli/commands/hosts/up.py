@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 @change_options
 @manifest_option
 @options.output
-def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: "InitialManifest | None") -> Report:
+def up(dry_run: bool, yes: bool, timeout_s: int, path: str, initial_manifest: InitialManifest | None) -> Report:
     """Create the cluster on the hosts, or update it to match the inventory.
 
     The command checks all hosts and shows what would change. After confirmation, it copies the program, writes the

@@ -38,7 +38,7 @@ def run(root: MetadataDirectory) -> None:
         except KeyboardInterrupt:
             if read_line == _next_line:
                 raise
-        except (EOFError, Exit):
+        except EOFError, Exit:
             return
 
 
@@ -55,14 +55,14 @@ def _next_line() -> str:
     return line.rstrip("\r\n")
 
 
-def _editor(session: Session) -> "PromptSession[str]":
+def _editor(session: Session) -> PromptSession[str]:
     from prompt_toolkit import PromptSession  # slow to import
     from prompt_toolkit.completion import Completer, Completion
     from prompt_toolkit.output import create_output
     from prompt_toolkit.shortcuts import CompleteStyle
 
     class PathCompleter(Completer):
-        def get_completions(self, document: "Document", event: "CompleteEvent") -> "Iterable[Completion]":
+        def get_completions(self, document: Document, event: CompleteEvent) -> Iterable[Completion]:
             prefix, candidates = session.completions(document.text_before_cursor)
             return (Completion(text, start_position=-len(prefix), display=_last_name(text)) for text in candidates)
 

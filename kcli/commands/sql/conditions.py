@@ -33,11 +33,11 @@ class Window(NamedTuple):
 
 
 class AllOf(NamedTuple):
-    parts: tuple["Condition", ...]
+    parts: tuple[Condition, ...]
 
 
 class AnyOf(NamedTuple):
-    parts: tuple["Condition", ...]
+    parts: tuple[Condition, ...]
 
 
 Condition = Window | AllOf | AnyOf

@@ -142,7 +142,7 @@ def _values_of(operand: exp.Expr) -> str | None:
 def _types(database: Database, query: str) -> list[DuckDBPyType]:
     try:
         return database.sql(query).types
-    except (duckdb.BinderException, duckdb.CatalogException, duckdb.ParserException):
+    except duckdb.BinderException, duckdb.CatalogException, duckdb.ParserException:
         # The operand is invalid outside of its context, or the statement has an error, which is reported when it runs.
         return []
 

@@ -79,7 +79,7 @@ def parse(statement: str) -> exp.Expr | None:
     """Parse a statement with sqlglot. Returns None for syntax that only DuckDB knows."""
     try:
         tree = sqlglot.parse_one(statement, dialect="duckdb")
-    except (sqlglot.errors.SqlglotError, RecursionError):
+    except sqlglot.errors.SqlglotError, RecursionError:
         return None
     return None if isinstance(tree, exp.Command) else tree
 

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 Assignments = Mapping[str, Sequence[Sequence[int]]]
 
 
-def find_rules(admin: Admin, names: Collection[str]) -> "TopicPlacement | None":
+def find_rules(admin: Admin, names: Collection[str]) -> TopicPlacement | None:
     """Return the placement rules for these topics; None if no rule matches. Raises Failure."""
     if not contexts.contexts_with(contexts.PLACEMENT_RULES):
         return None
@@ -25,7 +25,7 @@ def find_rules(admin: Admin, names: Collection[str]) -> "TopicPlacement | None":
     return placement_of(admin, names)
 
 
-def announce(rules: "TopicPlacement", assignments: Assignments, *, dry_run: bool) -> dict[str, dict[str, object]]:
+def announce(rules: TopicPlacement, assignments: Assignments, *, dry_run: bool) -> dict[str, dict[str, object]]:
     """Name the file that has placed the new partitions of these topics, and return each topic's fields for JSON."""
     for name, assignment in assignments.items():
         brokers = ", ".join(map(str, sorted({broker for replicas in assignment for broker in replicas})))

@@ -41,7 +41,7 @@ class LogBatch(NamedTuple):
         times = [ms for record_offset, ms in self.records if record_offset >= offset]
         return len(times), times[0] if times else self.first_ms
 
-    def split(self, offsets: Sequence[int]) -> list["LogBatch"]:
+    def split(self, offsets: Sequence[int]) -> list[LogBatch]:
         """Cut the batch at these ascending offsets. The parts need no `records`, which can take megabytes."""
         records = self.records
         if records is None:

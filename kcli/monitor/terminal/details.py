@@ -77,6 +77,6 @@ def _text(content: Row) -> str:
 def _local_time(ms: int | None, pattern: str = "%Y-%m-%d %H:%M:%S%z") -> str:
     try:
         return "-" if ms is None else time.strftime(pattern, time.localtime(ms / 1000))
-    except (OverflowError, OSError, ValueError):
+    except OverflowError, OSError, ValueError:
         # Producers may write any number.
         return str(ms)

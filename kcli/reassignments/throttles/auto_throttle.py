@@ -65,11 +65,11 @@ class AutoThrottle(NamedTuple):
     rest: int = 0
 
     @staticmethod
-    def above(writes: int) -> "AutoThrottle":
+    def above(writes: int) -> AutoThrottle:
         """Return an initial replication throttle with headroom above the produce traffic `writes`, in bytes/s."""
         return AutoThrottle(int(writes / MAX_WRITE_SHARE) + FIRST_SPARE_RATE)
 
-    def after(self, traffic: Traffic) -> "AutoThrottle":
+    def after(self, traffic: Traffic) -> AutoThrottle:
         """Return the throttle for the next step, given the traffic of the last step."""
         lowest = int(traffic.writes * WRITE_MARGIN) + MIN_SPARE_RATE
         used = traffic.copied + traffic.writes

@@ -28,9 +28,9 @@ def read(cluster_id: str | None) -> OwnThrottles:
     try:
         with open(path, encoding="utf-8") as file:
             return dict(map(_parse_row, json.load(file)["throttles"]))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return {}
-    except (OSError, ValueError, TypeError, LookupError):
+    except OSError, ValueError, TypeError, LookupError:
         _warn_once(f"{path} cannot be read, so this machine cannot restore the rates that it has replaced.")
         return {}
 

@@ -44,7 +44,7 @@ class Throttle(NamedTuple):
         """The rate, if the user has chosen it."""
         return None if self.auto else self.rate
 
-    def with_auto(self, auto: AutoThrottle) -> "Throttle":
+    def with_auto(self, auto: AutoThrottle) -> Throttle:
         return self._replace(rate=auto.rate, auto=auto)
 
 

@@ -224,7 +224,7 @@ class RegistryClient:
         """Return the id of the Kafka cluster that stores the schemas, or None if the registry does not reveal it."""
         try:
             return self._read(lambda ids: str(ids["scope"]["clusters"]["kafka-cluster"]), "GET", "/v1/metadata/id")
-        except (RegistryError, RegistryUnreachable):
+        except RegistryError, RegistryUnreachable:
             return None
 
     def request(self, method: str, path: str, body: object = None, **query: str | int | bool) -> Any:
@@ -346,7 +346,7 @@ class RegistryClient:
             fields = json.loads(response.body)
             code = int(fields["error_code"])
             message = " ".join(str(fields["message"]).split())
-        except (KeyError, TypeError, ValueError, RecursionError):
+        except KeyError, TypeError, ValueError, RecursionError:
             code = status
             message = ""
         if status in (401, FORBIDDEN):

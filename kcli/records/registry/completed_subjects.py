@@ -30,7 +30,7 @@ def reference_subjects(ctx: click.Context, param: click.Parameter, incomplete: s
     return subject_names(ctx, param, incomplete) if "=" in incomplete else []
 
 
-def subjects_or_files(ctx: click.Context, param: click.Parameter, incomplete: str) -> "list[CompletionItem]":
+def subjects_or_files(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
     """Complete a schema: a subject, or the name of a file."""
     from click.shell_completion import CompletionItem
 

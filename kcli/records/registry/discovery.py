@@ -57,7 +57,7 @@ def schema_source(connection: Connection) -> SchemaSource | None:
     return SchemaDirectory.existing(path_of_file_url(url))
 
 
-def find_registry(connection: Connection) -> "RegistryClient | None":
+def find_registry(connection: Connection) -> RegistryClient | None:
     """The registry of the cluster, if one is known. Raises ConfigurationError for an invalid config."""
     url = connection.configs.get(URL)
     if url is None:
@@ -69,13 +69,13 @@ def find_registry(connection: Connection) -> "RegistryClient | None":
     return _client(connection, connection.configs) if url else None  # an empty address turns it off
 
 
-def _client(connection: Connection, configs: Mapping[str, str]) -> "RegistryClient":
+def _client(connection: Connection, configs: Mapping[str, str]) -> RegistryClient:
     from kcli.records.registry.client import RegistryClient  # HTTP is slow to import
 
     return RegistryClient(configs, partial(guard.approve_change, connection))
 
 
-def require_registry(connection: Connection) -> "RegistryClient":
+def require_registry(connection: Connection) -> RegistryClient:
     """The client for the cluster's registry.
 
     Raises ConfigurationError if no registry is known, or Unreachable if the cluster is local and down.
@@ -95,7 +95,7 @@ def require_registry(connection: Connection) -> "RegistryClient":
     return registry
 
 
-def readable_registry(connection: Connection) -> "RegistryClient | DirectoryReader":
+def readable_registry(connection: Connection) -> RegistryClient | DirectoryReader:
     """Return the cluster's registry for read-only commands, or a schema directory if the cluster has no registry."""
     from kcli.records.registry.directory import DirectoryReader, DirectoryWithRegistry, SchemaDirectory
 
@@ -144,7 +144,7 @@ def _local_brokers(connection: Connection) -> list[_LocalBroker]:
     ]
 
 
-def _local_registry(connection: Connection, brokers: Sequence[_LocalBroker]) -> "RegistryClient | None":
+def _local_registry(connection: Connection, brokers: Sequence[_LocalBroker]) -> RegistryClient | None:
     """Return a client for the registry that local brokers serve, or None.
 
     The client gets no credentials, since any in the client configs are meant for another registry.

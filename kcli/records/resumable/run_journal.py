@@ -62,7 +62,7 @@ class RunJournal:
         for path in glob.glob(os.path.join(glob.escape(os.path.dirname(self.path)), "*.json")):
             try:
                 subjects.append((os.path.getmtime(path), documents.load(path, f"journal-{self._tool}")["subject"]))
-            except (OSError, ConfigurationError):
+            except OSError, ConfigurationError:
                 continue  # the run that needs this journal reports it
         return [subject for _, subject in sorted(subjects, key=lambda entry: -entry[0])]
 

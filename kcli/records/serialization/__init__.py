@@ -49,7 +49,7 @@ class InvalidValue(Exception):
         self.problem = problem
         self.path = tuple(path)
 
-    def inside(self, step: str | int) -> "InvalidValue":
+    def inside(self, step: str | int) -> InvalidValue:
         """Return a copy of this error with the field name or array index `step` prepended to its path."""
         return type(self)(self.problem, (step, *self.path))
 

@@ -66,7 +66,7 @@ def _id_of(text: str) -> str:
     """Return a schema's `$id`, which draft 4 calls `id`; empty if it has none, or is invalid."""
     try:
         schema = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return ""
     return str(schema.get("$id", schema.get("id", ""))) if isinstance(schema, dict) else ""
 

@@ -29,7 +29,7 @@ def try_fill(message: Message, value: JsonValue) -> bool:
     """Fill an empty message as `protobuf_json.fill` does, and return True. After False, discard the message."""
     try:
         _fill(message, value)
-    except (InvalidValue, TypeError, ValueError, AttributeError, OverflowError, RecursionError):
+    except InvalidValue, TypeError, ValueError, AttributeError, OverflowError, RecursionError:
         return False
     return True
 

@@ -180,7 +180,7 @@ class BrokerHeartbeatManager:
                     connection = await self._network.dial(ConnectionTest, end_point.host, end_point.port)
             except ConnectionRefusedError:
                 return True
-            except (OSError, TimeoutError):
+            except OSError, TimeoutError:
                 return False
             connection.close()
         return False

@@ -91,7 +91,7 @@ class SystemWorkers:
             process.was_idle = True
         self._end(unused)
 
-    def _end(self, processes: list["_Process"]) -> None:
+    def _end(self, processes: list[_Process]) -> None:
         for process in processes:
             self._thread(REMOVALS).submit(process.end)
 
@@ -131,7 +131,7 @@ class _Process:
                     yield result
                 yield result
                 return
-        except (EOFError, OSError, pickle.UnpicklingError):  # UnpicklingError: it died while sending a result
+        except EOFError, OSError, pickle.UnpicklingError:  # UnpicklingError: it died while sending a result
             self.end()
         yield Ended(WorkerDied())
 

@@ -72,7 +72,7 @@ class Broker:
         environment: BrokerEnvironment,
         controller: ActiveController,
         members: BrokerHeartbeatManager,
-        handle_forwarded: "Callable[[Broker, ClientConnection, memoryview], Awaitable[bytes]]",
+        handle_forwarded: Callable[[Broker, ClientConnection, memoryview], Awaitable[bytes]],
         rng: Rng,
         *,
         listener_security: ListenerSecurity,

@@ -54,7 +54,7 @@ class BrokerTopicMetrics:
         self.produces += 1
         self.failed_produces += code not in NORMAL_ERRORS
 
-    def add(self, other: "BrokerTopicMetrics") -> None:
+    def add(self, other: BrokerTopicMetrics) -> None:
         for name in self.__slots__:
             setattr(self, name, getattr(self, name) + getattr(other, name))
 

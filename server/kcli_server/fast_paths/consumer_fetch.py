@@ -36,7 +36,7 @@ class ConsumerFetch:
         self._clock, self._served = broker.clock, broker.request_metrics.of_api(FETCH_CONSUMER, version)
 
     @staticmethod
-    def of(broker: Broker, version: int, request: FetchRequest) -> "ConsumerFetch | None":
+    def of(broker: Broker, version: int, request: FetchRequest) -> ConsumerFetch | None:
         """Create the fast path for repetitions of this single-partition Fetch, or return None if it is not eligible."""
         topic = request.topics[0]
         requested = topic.partitions[0]

@@ -65,7 +65,7 @@ class FetchFromLeader:
         broker_epoch: Callable[[], BrokerEpoch],
         catching_up: Collection[TopicIdPartition],
         on_response: Callable[[], None],
-    ) -> "FetchFromLeader | None":
+    ) -> FetchFromLeader | None:
         """Create a follower's fast path for fetching.
 
         Return None unless `request` is a one-partition incremental Fetch.

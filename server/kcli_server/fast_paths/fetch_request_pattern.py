@@ -80,7 +80,7 @@ class FetchRequestTemplate:
         self._frame, self._epoch_at, self._offset_at = bytearray(frame), at + _EPOCH_AT, at + _OFFSET_AT
 
     @staticmethod
-    def of(frame: bytes) -> "FetchRequestTemplate | None":
+    def of(frame: bytes) -> FetchRequestTemplate | None:
         """Create a template from a size-prefixed single-partition Fetch request.
 
         Return None if the request's version is too old.

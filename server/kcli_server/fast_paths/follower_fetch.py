@@ -69,7 +69,7 @@ class FollowerFetch:
         self._timer: asyncio.TimerHandle | None = None  # reused for many waits, because most of them end early
 
     @staticmethod
-    def of(broker: Broker, version: int, request: FetchRequest) -> "FollowerFetch | None":
+    def of(broker: Broker, version: int, request: FetchRequest) -> FollowerFetch | None:
         """Create the fast path for repetitions of this single-partition Fetch, or return None if it is not eligible."""
         session = broker.fetch_sessions.find(request.session_id)
         follows = request.replica_state.replica_id >= 0 and session is not None and session.is_follower
@@ -96,7 +96,7 @@ class FollowerFetch:
         """Whether this fast path is no longer usable, because the partition's leadership has changed."""
         return self._partition.leader is not self._leader
 
-    def serve(self, correlation_id: int, epoch: int, offset: int) -> "Bytes | WaitingResponse | None":
+    def serve(self, correlation_id: int, epoch: int, offset: int) -> Bytes | WaitingResponse | None:
         """Serve a follower's Fetch at `offset`, or return None if the regular Fetch handler must serve it.
 
         The fetch offset also confirms that the follower has all earlier records.
@@ -157,7 +157,7 @@ class FollowerFetch:
 
     # waiting
 
-    def _wait(self, correlation_id: int, wait_ms: int) -> "WaitingResponse":
+    def _wait(self, correlation_id: int, wait_ms: int) -> WaitingResponse:
         self._waiting = waiting = WaitingResponse(loop=self._loop)
         waiting.correlation_id = correlation_id
         waiting.began_ms = self._clock.now_ms()
@@ -209,7 +209,7 @@ class WaitingResponse(asyncio.Future[Bytes], AfterWrite[Settled]):
 
     correlation_id: int
     began_ms: int
-    _callback: Callable[["WaitingResponse"], object] | None = None
+    _callback: Callable[[WaitingResponse], object] | None = None
 
     def add_done_callback(self, fn: Callable[[Any], object], /, *, context: Context | None = None) -> None:
         if context is not None or self._callback is not None or self.done():

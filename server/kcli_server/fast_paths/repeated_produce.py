@@ -51,7 +51,7 @@ class RepeatedProduce:
         self._loop = asyncio.get_running_loop()  # kept, because get_running_loop reads the process id each time
 
     @staticmethod
-    def of(broker: Broker, version: int, request: ProduceRequest) -> "RepeatedProduce | None":
+    def of(broker: Broker, version: int, request: ProduceRequest) -> RepeatedProduce | None:
         """Return a handler for repetitions of this single-partition request, or None if they need the normal path."""
         if version < FIRST_VERSION or request.acks not in (ALL, 1) or request.transactional_id is not None:
             return None
@@ -70,7 +70,7 @@ class RepeatedProduce:
         """Whether this handler is unusable, because this node no longer leads the partition."""
         return self._partition.leader is None
 
-    def stage(self, received: memoryview, run: Run) -> "ProducedRun | None":
+    def stage(self, received: memoryview, run: Run) -> ProducedRun | None:
         """Buffer the batches of consecutive Produce requests for appending to the log.
 
         Stops at the first batch that needs the normal path, such as a transactional batch. Returns None if no batch was
@@ -104,7 +104,7 @@ class RepeatedProduce:
                 next_offset = appended.last_offset + 1
         return ProducedRun(self, run, batches, next_offset, partition.leader_epoch, began_ms) if batches else None
 
-    def settle(self, produced: "ProducedRun") -> Settled:
+    def settle(self, produced: ProducedRun) -> Settled:
         partition = self._partition
         produced.written_ms = self._clock.now_ms()
         if partition.log.failed:
@@ -120,7 +120,7 @@ class RepeatedProduce:
         partition.high_watermark_waiters.wait(produced.next_offset, produced.on_replicated)
         return produced.response
 
-    def replicated(self, produced: "ProducedRun") -> Bytes:
+    def replicated(self, produced: ProducedRun) -> Bytes:
         """Encode the responses to Produce requests whose wait for replication has succeeded, failed or timed out."""
         waiting = self._waiting
         partition = self._partition
@@ -134,13 +134,13 @@ class RepeatedProduce:
         committed = len(list(takewhile(lambda appended: appended.last_offset < partition.hw, produced.batches)))
         return self._done(produced, committed) + self._failed(produced, code, committed)
 
-    def _done(self, produced: "ProducedRun", count: int | None = None) -> Bytes:
+    def _done(self, produced: ProducedRun, count: int | None = None) -> Bytes:
         """Encode successful Produce responses for the first `count` requests in `produced` (None: for all)."""
         batches = produced.batches[:count]
         self._record_request_times(produced, len(batches))
         return [self._response_template.done(produced.run, batches)]
 
-    def _failed(self, produced: "ProducedRun", code: ErrorCode, since: int = 0) -> Bytes:
+    def _failed(self, produced: ProducedRun, code: ErrorCode, since: int = 0) -> Bytes:
         """Encode Produce responses with the error `code` for the requests in `produced` from index `since` on."""
         failed = produced.run[since : len(produced.batches)]
         served = self._served
@@ -149,7 +149,7 @@ class RepeatedProduce:
         served.errors[code] += len(failed)
         return [self._response_template.failed(correlation_id, code) for correlation_id, _, _ in failed]
 
-    def _record_request_times(self, produced: "ProducedRun", requests: int) -> None:
+    def _record_request_times(self, produced: ProducedRun, requests: int) -> None:
         written_ms = produced.written_ms
         waited_ms = self._clock.now_ms() - written_ms if self._all else 0
         self._served.count_requests(requests, written_ms - produced.began_ms, waited_ms)

@@ -123,7 +123,7 @@ class MisplacedRecordScan:
             if latest is None or latest.offset < record.offset:
                 self.latest_records[record.key] = record
 
-    def records_missing_in(self, target: "MisplacedRecordScan") -> list[Record]:
+    def records_missing_in(self, target: MisplacedRecordScan) -> list[Record]:
         """Return the records of misplaced groups that must be copied to their correct __consumer_offsets partition.
 
         `target` is the scan of that partition, and the result is in offset order. If both partitions have a committed

@@ -113,7 +113,7 @@ class RulesFile(NamedTuple):
     never_fired: tuple[str, ...] = ()
 
     @classmethod
-    def parse(cls, data: bytes) -> "RulesFile":
+    def parse(cls, data: bytes) -> RulesFile:
         """Parse the rules file. Raises ValueError if a field is missing or unknown, or has an invalid value."""
         try:
             document = json.loads(data)

@@ -65,7 +65,7 @@ class Interceptor:
         serve = service if self._release is None else EarlierRelease(self.broker, service, self._release)
         return InterceptedService(self, service, serve)
 
-    def intercept_registry(self, handler: "HttpHandler") -> "HttpHandler":
+    def intercept_registry(self, handler: HttpHandler) -> HttpHandler:
         """Wrap the schema registry's HTTP handler, so that fault rules apply to its requests."""
         from kcli_server.local_control.registry_faults import serve_with_faults  # most nodes never import HTTP
 

@@ -127,7 +127,7 @@ def _is_watched(directory: str) -> bool:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
     except BlockingIOError:
         return True
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     shutil.rmtree(directory, ignore_errors=True)
     return False

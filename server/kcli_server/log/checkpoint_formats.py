@@ -88,5 +88,5 @@ def parse_clean_shutdown(data: bytes) -> int:
     """Return the broker epoch in a clean shutdown file; -1 if it has none, since only the file's existence matters."""
     try:
         return int(json.loads(data)["brokerEpoch"])
-    except (ValueError, KeyError, TypeError):
+    except ValueError, KeyError, TypeError:
         return -1

@@ -85,7 +85,7 @@ class KeyTable:
         return new_keys
 
 
-def _contents(words: "array[int]") -> Iterator[tuple[int, int]]:
+def _contents(words: array[int]) -> Iterator[tuple[int, int]]:
     """Yield (hash, entry) for each occupied cell."""
     hashes, entries = memoryview(words)[::2], memoryview(words)[1::2]
     return zip(filter(None, hashes), compress(entries, hashes), strict=True)

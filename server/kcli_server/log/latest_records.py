@@ -140,13 +140,13 @@ class _KeyDictionary:
             numbered_values[number] = values[number]
         return numbered_values
 
-    def as_key_table(self) -> "KeyTable | NumpyKeyTable":
+    def as_key_table(self) -> KeyTable | NumpyKeyTable:
         table = new_key_table()
         table.put(list(self._numbers), list(self._numbers.values()))
         return table
 
 
-def new_key_table() -> "KeyTable | NumpyKeyTable":
+def new_key_table() -> KeyTable | NumpyKeyTable:
     """Return an empty hash table for compaction's record keys, using NumPy if it is installed."""
     try:
         from kcli_server.log.numpy_key_table import NumpyKeyTable

@@ -62,5 +62,5 @@ class LogContext(Generic[K]):
     """
 
     files: OpenFiles
-    owner: "LogOwner[K]"
+    owner: LogOwner[K]
     jitter: Callable[[int], int] = lambda stop: 0

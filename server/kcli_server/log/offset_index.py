@@ -93,7 +93,7 @@ def parse(data: bytes, log_size: int) -> OffsetIndex:
     return index
 
 
-def _big_endian(pairs: "array[int]") -> "array[int]":
+def _big_endian(pairs: array[int]) -> array[int]:
     if sys.byteorder == "little":
         pairs.byteswap()
     return pairs

@@ -29,7 +29,7 @@ class DeletableLog(Protocol):
     path: str
     files: OpenFiles
     failed: bool
-    deletion: "SegmentDeletion | None"
+    deletion: SegmentDeletion | None
     retention_continues: bool
     segments: LogSegments
     leo: int

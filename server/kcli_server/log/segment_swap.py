@@ -26,7 +26,7 @@ class SwappableLog(Protocol):
     path: str
     files: OpenFiles
     failed: bool
-    swap: "SegmentSwap | None"
+    swap: SegmentSwap | None
 
     def fence_on_error(self) -> AbstractContextManager[None]: ...
 

@@ -70,7 +70,7 @@ class SegmentedLog:
 
     def __init__(
         self,
-        context: "LogContext[SegmentedLog]",
+        context: LogContext[SegmentedLog],
         path: str,
         config: LogConfig,
         loaded: log_loader.LoadedLog,

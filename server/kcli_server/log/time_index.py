@@ -85,7 +85,7 @@ def parse(data: bytes) -> TimeIndex:
     return index
 
 
-def _big_endian(column: "array[int]") -> "array[int]":
+def _big_endian(column: array[int]) -> array[int]:
     """Byte-swap the array in place unless this machine is big-endian, and return it."""
     if sys.byteorder == "little":
         column.byteswap()

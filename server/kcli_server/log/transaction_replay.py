@@ -41,7 +41,7 @@ class TransactionReplay:
     def _load_snapshot(self, base: int) -> bool:
         try:
             entries = producer_snapshot_format.parse(self._disk.read(producer_snapshots.path_of(self._directory, base)))
-        except (FileNotFoundError, ValueError):
+        except FileNotFoundError, ValueError:
             return False
         self._producers.load_snapshot(entries)
         return True

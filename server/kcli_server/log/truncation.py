@@ -44,7 +44,7 @@ class LogToTruncate(Protocol):
     path: str
     files: OpenFiles
     failed: bool
-    truncation: "Truncation | None"
+    truncation: Truncation | None
     segments: LogSegments
     leo: int
     recovery_point: int

@@ -154,7 +154,7 @@ class NodeClient:
             reason = self.time_out(self._connection, timeout_ms)
             raise Unreachable(reason, sent=connection is not None) from e
 
-    def time_out(self, connection: "NodeConnection | None", timeout_ms: int) -> str:
+    def time_out(self, connection: NodeConnection | None, timeout_ms: int) -> str:
         reason = f"{self} did not answer within {timeout_ms} ms"
         if connection is not None:
             connection.close(reason)
@@ -177,7 +177,7 @@ class NodeClient:
             )
         return version
 
-    async def _get_connection(self) -> "NodeConnection":
+    async def _get_connection(self) -> NodeConnection:
         if self._closed:
             raise Unreachable(f"the connection to {self} was closed")
         if self._connection is not None and not self._connection.lost:
@@ -193,12 +193,12 @@ class NodeClient:
                 raise
             raise Unreachable(f"the connection to {self} was closed") from None
 
-    def _on_connected(self, task: "asyncio.Task[NodeConnection]") -> None:
+    def _on_connected(self, task: asyncio.Task[NodeConnection]) -> None:
         self._connecting = None
         if not task.cancelled():
             task.exception()  # else asyncio warns, if all requests were cancelled
 
-    async def _connect(self) -> "NodeConnection":
+    async def _connect(self) -> NodeConnection:
         limits = self._limits
         if self._failures:
             backoff_ms = min(limits.reconnect_backoff_ms << (self._failures - 1), limits.reconnect_backoff_max_ms)
@@ -220,7 +220,7 @@ class NodeClient:
         self._failures = 0
         return connection
 
-    async def _negotiate_versions(self, connection: "NodeConnection") -> None:
+    async def _negotiate_versions(self, connection: NodeConnection) -> None:
         try:
             response = await connection.send_request(
                 ApiKey.API_VERSIONS, INTRODUCTION_VERSION, ApiVersionsRequest(*SOFTWARE)
@@ -240,7 +240,7 @@ class _ResponseTimer:
 
     __slots__ = ("_client", "_connection", "_loop", "_timeout_ms", "_timer")
 
-    def __init__(self, client: NodeClient, connection: "NodeConnection", timeout_ms: int) -> None:
+    def __init__(self, client: NodeClient, connection: NodeConnection, timeout_ms: int) -> None:
         self._client = client
         self._connection = connection
         self._timeout_ms = timeout_ms

@@ -27,7 +27,7 @@ def is_one_way(frame: memoryview) -> bool:
         header, at = decode_request_header(frame)
         is_flexible = header_versions(header.api_key, header.version)[0] > 1
         acks: int = _INT16.unpack_from(frame, _past_transactional_id(frame, at, is_flexible=is_flexible))[0]
-    except (Rejected, struct.error):
+    except Rejected, struct.error:
         return False
     return acks == 0
 

@@ -33,7 +33,7 @@ class Disconnect(Exception):
     last  a final response to send before closing; only if an awaitable raises this
     """
 
-    def __init__(self, why: str = "", last: "Bytes | None" = None) -> None:
+    def __init__(self, why: str = "", last: Bytes | None = None) -> None:
         super().__init__(why)
         self.last = last
 

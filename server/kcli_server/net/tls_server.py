@@ -57,7 +57,7 @@ class TlsServer:
         for _ in range(ACCEPTED_AT_ONCE):
             try:
                 accepted, address = listening.accept()
-            except (BlockingIOError, InterruptedError, ConnectionAbortedError):
+            except BlockingIOError, InterruptedError, ConnectionAbortedError:
                 return
             except OSError as e:
                 if e.errno not in OUT_OF_RESOURCES:

@@ -235,7 +235,7 @@ class MetadataQuorum:
             syncing = asyncio.get_running_loop().run_in_executor(None, sync_all, self._disk, paths, ())
             syncing.add_done_callback(partial(self._on_synced, end))
 
-    def _on_synced(self, end: int, syncing: "asyncio.Future[None]") -> None:
+    def _on_synced(self, end: int, syncing: asyncio.Future[None]) -> None:
         error = syncing.exception()
         if error is not None:
             self._node.broken(error)

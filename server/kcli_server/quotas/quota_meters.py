@@ -60,7 +60,7 @@ class QuotaMeters:
         self._throttle_times.clear()
         self._buckets.clear()
 
-    def client_meter(self, user: str, client_id: str) -> "ClientQuotaMeter | None":
+    def client_meter(self, user: str, client_id: str) -> ClientQuotaMeter | None:
         """Return the meter for a user and client id, or None if no quota applies."""
         limits = {key: self._limits.client_limit(key, user, client_id) for key in OF_CLIENTS}
         existing_limits = {key: limit for key, limit in limits.items() if limit is not None}

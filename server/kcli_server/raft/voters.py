@@ -98,11 +98,11 @@ class VoterSet:
     def get(self, node: NodeId) -> Voter | None:
         return self._by_id.get(node)
 
-    def with_voter(self, voter: Voter) -> "VoterSet":
+    def with_voter(self, voter: Voter) -> VoterSet:
         """Add a voter, or replace the one that has its id."""
         return VoterSet((*(v for v in self.voters if v.key.id != voter.key.id), voter))
 
-    def without(self, node: NodeId) -> "VoterSet":
+    def without(self, node: NodeId) -> VoterSet:
         return VoterSet(v for v in self.voters if v.key.id != node)
 
     def record(self) -> control.Voters:
@@ -119,7 +119,7 @@ class VoterSet:
         )
 
     @staticmethod
-    def of(record: control.Voters) -> "VoterSet":
+    def of(record: control.Voters) -> VoterSet:
         return VoterSet(
             Voter(
                 ReplicaKey(NodeId(voter.voter_id), DirectoryId(voter.voter_directory_id)),

@@ -209,7 +209,7 @@ class FetchPlan:
         session = self.session
         return not self.partitions and (session is None or len(session.awake) == len(session.partitions))
 
-    def without(self, topics: Container[str | UUID], *, by_id: bool) -> "FetchPlan":
+    def without(self, topics: Container[str | UUID], *, by_id: bool) -> FetchPlan:
         """Return a copy of the plan in which the partitions of these topics are rejected as unauthorized."""
         allowed = list[SessionPartition]()
         rejected = list[SessionPartition]()
@@ -217,7 +217,7 @@ class FetchPlan:
             (rejected if (partition.topic_id if by_id else partition.topic) in topics else allowed).append(partition)
         return FetchPlan(allowed, self.session, self.full, self.next_epoch, rejected)
 
-    def after_wait(self) -> "FetchPlan":
+    def after_wait(self) -> FetchPlan:
         """Return the plan for rereading a delayed Fetch, including idle partitions that have since become active."""
         session = self.resting_session
         if session is None:

@@ -82,7 +82,7 @@ def _parse_key(members: Mapping[str, Any]) -> Any:
     reader = next((reader for reader, key_type in KINDS.values() if key_type == members.get("kty")), None)
     try:
         return None if reader is None else reader.from_jwk(dict(members))
-    except (jwt.PyJWTError, ValueError, TypeError, KeyError, OverflowError):
+    except jwt.PyJWTError, ValueError, TypeError, KeyError, OverflowError:
         return None
 
 

@@ -39,7 +39,7 @@ class InFlightBatch:
     acquired_range: Range
     member_id: str = NO_MEMBER
     lock_expiry_ms: int = 0
-    pending_change: "StateChange | None" = None
+    pending_change: StateChange | None = None
     next_state: RecordState = RecordState.AVAILABLE
 
     @property
@@ -59,7 +59,7 @@ class InFlightBatch:
     def is_final(self) -> bool:
         return self.pending_change is None and self.state in FINAL_STATES
 
-    def can_merge_with(self, neighbor: "InFlightBatch") -> bool:
+    def can_merge_with(self, neighbor: InFlightBatch) -> bool:
         if self.pending_change is not None or neighbor.pending_change is not None:
             return False
         return self._mergeable_state() == neighbor._mergeable_state()

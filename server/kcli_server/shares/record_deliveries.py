@@ -172,7 +172,7 @@ class RecordDeliveries:
         return [AcquiredRecords(batch.first_offset, batch.last_offset, batch.delivery_count) for batch in acquired]
 
     def _acquire_available(
-        self, acquisition: "_Acquisition", first: int, max_records: int, limits: ShareGroupLimits
+        self, acquisition: _Acquisition, first: int, max_records: int, limits: ShareGroupLimits
     ) -> tuple[list[InFlightBatch], int]:
         """Acquire in-flight records that are available for redelivery, such as those that a member released.
 
@@ -214,7 +214,7 @@ class RecordDeliveries:
                 return acquired, 0
         return acquired, max_records
 
-    def _acquire_new(self, acquisition: "_Acquisition", max_records: int) -> list[InFlightBatch]:
+    def _acquire_new(self, acquisition: _Acquisition, max_records: int) -> list[InFlightBatch]:
         """Acquire fetched records for their first delivery, advancing the share partition's end offset."""
         fetched, request = acquisition.fetched, acquisition.request
         first, last = max(self.end_offset, fetched[0][0]), acquisition.last

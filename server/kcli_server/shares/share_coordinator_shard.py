@@ -181,7 +181,7 @@ class ShareCoordinatorShard:
 
     def read_states(
         self, requests: Iterable[tuple[SharePartitionKey, int]], now: Now
-    ) -> Decision[list["SnapshotValue | Rejected | None"]]:
+    ) -> Decision[list[SnapshotValue | Rejected | None]]:
         """Read the states of share partitions.
 
         The leader epoch in a request fences older leaders; it is -1 if the reader is not a leader.
@@ -205,7 +205,7 @@ class ShareCoordinatorShard:
 
     def read_summaries(
         self, share_partitions: Iterable[SharePartitionKey]
-    ) -> Decision[list["SnapshotValue | Rejected | None"]]:
+    ) -> Decision[list[SnapshotValue | Rejected | None]]:
         """Read each share partition's state, or None if it was never initialized.
 
         Errors: UNKNOWN_TOPIC_OR_PARTITION.

@@ -104,14 +104,14 @@ class TransactionMetadata:
 
     # state changes
 
-    def initialize(self, producer_id: int, epoch: int, timeout_ms: int, timestamp_ms: int) -> "TransactionMetadata":
+    def initialize(self, producer_id: int, epoch: int, timeout_ms: int, timestamp_ms: int) -> TransactionMetadata:
         """Return the Empty state for a producer that starts or restarts with this id and epoch."""
         assert self.state in AT_REST, self.state
         return TransactionMetadata(
             producer_id, epoch, timeout_ms, updated_ms=timestamp_ms, previous_producer_id=self.producer_id
         )
 
-    def with_new_id(self, producer_id: int, timestamp_ms: int) -> "TransactionMetadata":
+    def with_new_id(self, producer_id: int, timestamp_ms: int) -> TransactionMetadata:
         """Return this state with a new producer id at epoch 0. The transaction must have ended."""
         assert self.state in AT_REST, self.state
         return replace(
@@ -124,7 +124,7 @@ class TransactionMetadata:
 
     def add_partitions(
         self, partitions: frozenset[TopicPartition], version: int, timestamp_ms: int
-    ) -> "TransactionMetadata":
+    ) -> TransactionMetadata:
         """Return the Ongoing state with `partitions` added. The first partitions start a transaction."""
         assert self.state not in PREPARED, self.state
         is_first = self.state is not TransactionState.ONGOING
@@ -140,7 +140,7 @@ class TransactionMetadata:
 
     def prepare_end(
         self, commit: bool, epoch: int, version: int, next_producer_id: int, timestamp_ms: int
-    ) -> "TransactionMetadata":
+    ) -> TransactionMetadata:
         """Return the PrepareCommit or PrepareAbort state. With transactions v2, an empty transaction can be aborted."""
         assert self.state not in PREPARED, self.state
         assert not commit or self.state is TransactionState.ONGOING, self.state
@@ -154,7 +154,7 @@ class TransactionMetadata:
             version=version,
         )
 
-    def complete(self, timestamp_ms: int) -> "TransactionMetadata":
+    def complete(self, timestamp_ms: int) -> TransactionMetadata:
         """Return the CompleteCommit or CompleteAbort state, for when all markers are written."""
         assert self.state in PREPARED, self.state
         has_new_id = self.version >= TV2 and self.next_producer_id != NO_ID

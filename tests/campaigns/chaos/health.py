@@ -17,7 +17,7 @@ class Health:
     rss_mb: int
 
     @staticmethod
-    def of(pid: int) -> "Health":
+    def of(pid: int) -> Health:
         status = Path(f"/proc/{pid}/status").read_text()
         rss = next((line.split()[1] for line in status.splitlines() if line.startswith("VmRSS:")), "0")
         return Health(len(os.listdir(f"/proc/{pid}/fd")), int(rss) // 1024)

@@ -29,7 +29,7 @@ class Version(NamedTuple):
     source: Path
 
     @classmethod
-    def named(cls, name: str) -> "Version":
+    def named(cls, name: str) -> Version:
         """Return the checkout, or a release such as 1.2.0. Raises Skipped if the clone lacks its commit."""
         if name == CHECKOUT:
             return cls(name, ROOT)
@@ -124,7 +124,7 @@ class Parser:
     commands  the names of the version's commands
     """
 
-    def __init__(self, version: Version, process: "subprocess.Popen[str]") -> None:
+    def __init__(self, version: Version, process: subprocess.Popen[str]) -> None:
         self.version = version
         self.options: dict[str, list[Option]] = {}
         self.commands: list[str] = []

@@ -20,7 +20,7 @@ from tests.support.machines.systems import linux_only, need_program
 ROOT = Path(__file__).parents[3]
 
 
-def kcli(*args: str, **rest: Any) -> "subprocess.Popen[str]":
+def kcli(*args: str, **rest: Any) -> subprocess.Popen[str]:
     pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | rest
     return subprocess.Popen([sys.executable, "-m", "kcli", *args], cwd=ROOT, text=True, **pipes)
 
@@ -169,7 +169,7 @@ main()
 """
 
 
-def start_with(action: str, number: int) -> "subprocess.CompletedProcess[str]":
+def start_with(action: str, number: int) -> subprocess.CompletedProcess[str]:
     """Run `action` at an import of `kcli --version`. The first two are those of the package and its entry point."""
     code = INTERRUPTED_START.format(action=action, number=number)
     command = [sys.executable, "-S", "-c", code, "--version"]
@@ -216,7 +216,7 @@ def test_a_message_is_not_repeated_if_ctrl_c_arrives_while_it_is_written() -> No
 NO_PRINCIPAL = "Error while executing ACL command: expected a string in format principalType:principalName but got ann"
 
 
-def shell(line: str, directory: Path, **environment: str) -> "subprocess.CompletedProcess[str]":
+def shell(line: str, directory: Path, **environment: str) -> subprocess.CompletedProcess[str]:
     """Run a command line in a shell whose `kcli` is this checkout's."""
     command = f'kcli() {{ "{sys.executable}" -m kcli "$@"; }}; {line}'
     variables = {**os.environ, "PYTHONPATH": str(ROOT), "XDG_CONFIG_HOME": str(directory), **environment}

@@ -82,7 +82,7 @@ def is_waiting(pid):
     """Whether all threads sleep. A status counts context switches, so two equal ones show that nothing ran between."""
     try:
         first, second = ([path.read_text() for path in Path(f"/proc/{pid}/task").glob("*/status")] for _ in range(2))
-    except (FileNotFoundError, ProcessLookupError):  # a thread has just ended
+    except FileNotFoundError, ProcessLookupError:  # a thread has just ended
         return False
     return first == second and all("State:\tS" in status for status in first)
 

@@ -42,7 +42,7 @@ class KRaftNode(kafka.KafkaBroker):
 
 
 class ZooKeeperBroker(Node):
-    def __init__(self, directory: Path, *, node_id: int, zookeeper: "ZooKeeper") -> None:
+    def __init__(self, directory: Path, *, node_id: int, zookeeper: ZooKeeper) -> None:
         super().__init__(directory, _SMALL_BROKER, node_id=node_id, roles="broker")
         for name in _KRAFT_CONFIGS:
             del self.properties[name]

@@ -144,13 +144,13 @@ class Surrounding:
         self._path.insert(0, str(site))
         return self
 
-    def kcli(self, *line: str) -> "subprocess.CompletedProcess[str]":
+    def kcli(self, *line: str) -> subprocess.CompletedProcess[str]:
         return self.run(f"$KCLI {shlex.join(line)}")
 
-    def python(self, code: str) -> "subprocess.CompletedProcess[str]":
+    def python(self, code: str) -> subprocess.CompletedProcess[str]:
         return self.run(shlex.join(["exec", sys.executable, "-c", code]))
 
-    def run(self, script: str) -> "subprocess.CompletedProcess[str]":
+    def run(self, script: str) -> subprocess.CompletedProcess[str]:
         """Run a shell script, in which $KCLI is kcli, with a timeout of SECONDS."""
         return subprocess.run(
             [*self._prefix, "sh", "-c", script],

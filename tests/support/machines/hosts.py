@@ -75,7 +75,7 @@ class Host:
         """The PID of the host's first process, as seen from this machine."""
         return int(until(lambda: _children(self._process.pid), SOON_S, f"{self.name} to begin")[0])
 
-    def popen(self, script: str, **rest: object) -> "subprocess.Popen[str]":
+    def popen(self, script: str, **rest: object) -> subprocess.Popen[str]:
         """Start a shell script on the host. On `admin`, `kcli` runs from the sources."""
         environment = {
             "PATH": f"{Path(sys.executable).parent}:/usr/sbin:/usr/bin:/sbin:/bin",
@@ -86,7 +86,7 @@ class Host:
         pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
         return subprocess.Popen(enter, env=environment, text=True, **(pipes | rest))
 
-    def run(self, script: str, stdin: str | None = None) -> "subprocess.CompletedProcess[str]":
+    def run(self, script: str, stdin: str | None = None) -> subprocess.CompletedProcess[str]:
         process = self.popen(script, **({} if stdin is None else {"stdin": subprocess.PIPE}))
         try:
             out, err = process.communicate(stdin, timeout=SECONDS)
@@ -102,7 +102,7 @@ class Host:
         return result.stdout
 
     @staticmethod
-    def interrupt(process: "subprocess.Popen[str]") -> None:
+    def interrupt(process: subprocess.Popen[str]) -> None:
         """Send Ctrl-C to a command that `popen` has started with `exec`."""
         os.kill(int(_children(process.pid)[0]), signal.SIGINT)
 

@@ -134,7 +134,7 @@ class Container:
     def is_healthy(self) -> bool:
         return self._exec(self._health).returncode == 0
 
-    def _exec(self, words: Sequence[str]) -> "subprocess.CompletedProcess[str]":
+    def _exec(self, words: Sequence[str]) -> subprocess.CompletedProcess[str]:
         enter = ["nsenter", "-t", str(self._first()), *ALL_NAMESPACES, *self._within, *words]
         return subprocess.run(enter, capture_output=True, text=True, timeout=SECONDS, check=False)
 

@@ -26,7 +26,7 @@ class Calls:
         *,
         seconds: float = 60,
         environment: Mapping[str, str] | None = None,
-    ) -> "subprocess.CompletedProcess[bytes]":
+    ) -> subprocess.CompletedProcess[bytes]:
         """Run kcli to its end. If that takes too long, kill it and raise subprocess.TimeoutExpired."""
         return kcli(*args, stdin=stdin, cwd=cwd, seconds=seconds, **self._environment | dict(environment or {}))
 

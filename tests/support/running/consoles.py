@@ -57,7 +57,7 @@ class Kcli:
     @contextmanager
     def running(
         self, line: str, variables: Mapping[str, str] = {}, **streams: object
-    ) -> Iterator["subprocess.Popen[bytes]"]:
+    ) -> Iterator[subprocess.Popen[bytes]]:
         args = [sys.executable, "-m", "kcli", *line.split(), "--bootstrap-server", self.cluster.bootstrap]
         environment = {**os.environ, "PYTHONPATH": str(ROOT), **variables}
         chosen = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE} | streams

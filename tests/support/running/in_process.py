@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from kcli.cli import run
 
 
-def kcli(args: Sequence[str], stdin: bytes, cwd: Path) -> "subprocess.CompletedProcess[bytes]":
+def kcli(args: Sequence[str], stdin: bytes, cwd: Path) -> subprocess.CompletedProcess[bytes]:
     with chdir(cwd), CliRunner().isolation(stdin) as (out, err, _):
         code = run(args)
         return subprocess.CompletedProcess(args, code, out.getvalue(), err.getvalue())

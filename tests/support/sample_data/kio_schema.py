@@ -71,7 +71,7 @@ def _fields_of(entity: type[Any]) -> Iterator[KioField]:
         )
 
 
-def _nullable(field: "Field[Any]", kafka_type: str, array: bool) -> bool:
+def _nullable(field: Field[Any], kafka_type: str, array: bool) -> bool:
     """Return whether a field is nullable on the wire.
 
     kio also uses None for a zero UUID and for time -1, which are not nulls.

@@ -96,7 +96,7 @@ class Balance(NamedTuple):
     topic_leaders: tuple[int, float]
     topic_replicas: tuple[int, float]
 
-    def misses(self, goal: "Balance") -> dict[str, object]:
+    def misses(self, goal: Balance) -> dict[str, object]:
         """The measures that are worse than those of `goal`."""
 
         def is_worse(value, limit) -> bool:

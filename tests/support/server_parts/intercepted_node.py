@@ -27,7 +27,7 @@ class InterceptedNode(ShareNode):
         self.interceptor: Interceptor
         self.connection: Connection
 
-    async def __aenter__(self) -> "InterceptedNode":
+    async def __aenter__(self) -> InterceptedNode:
         await self.set_up()
         await self.create("users", partitions=2)
         await self.intercept()

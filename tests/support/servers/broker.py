@@ -37,7 +37,7 @@ class Broker(Node):
     def environment(self) -> dict[str, str]:
         return {**os.environ, "PYTHONPATH": str(ROOT)}
 
-    def spawn(self, command: list[str], log: Path) -> "subprocess.Popen[bytes] | ForkedProcess":
+    def spawn(self, command: list[str], log: Path) -> subprocess.Popen[bytes] | ForkedProcess:
         environment = self.environment()
         is_this_checkout = command[:2] == [sys.executable, "-m"] and environment.get("PYTHONPATH") == str(ROOT)
         if not is_this_checkout or command[2] not in self.fork_servers:
@@ -89,7 +89,7 @@ class RunningKcli:
 
 def _start_kcli(
     args: Sequence[str], cwd: Path, environment: Mapping[str, str], streams: Sequence[Path]
-) -> "subprocess.Popen[bytes] | ForkedProcess":
+) -> subprocess.Popen[bytes] | ForkedProcess:
     if fork_server := Broker.fork_servers.get("kcli"):
         return fork_server.start(args, cwd, environment, streams)
     with streams[0].open("rb") as source, streams[1].open("ab") as out, streams[2].open("ab") as err:

@@ -58,7 +58,7 @@ class Node:
         self.directory.mkdir(parents=True, exist_ok=True)
 
     @classmethod
-    def in_place_of(cls, other: "Node") -> Self:
+    def in_place_of(cls, other: Node) -> Self:
         """Return a node of this class with the directory, configuration and ports of `other`."""
         node = cls(other.directory, node_id=other.node_id, roles=other.roles)
         node.port, node.controller_port, node.bootstrap = other.port, other.controller_port, other.bootstrap
@@ -76,7 +76,7 @@ class Node:
     def environment(self) -> dict[str, str]:
         return dict(os.environ)
 
-    def spawn(self, command: list[str], log: Path) -> "subprocess.Popen[bytes] | ForkedProcess":
+    def spawn(self, command: list[str], log: Path) -> subprocess.Popen[bytes] | ForkedProcess:
         """Start a process in the node's directory. Its output is appended to `log`."""
         with log.open("ab") as output:
             return subprocess.Popen(

@@ -49,7 +49,7 @@ class Event:
         return json.dumps(asdict(self))
 
     @staticmethod
-    def parse(line: str) -> "Event":
+    def parse(line: str) -> Event:
         fields = json.loads(line)
         return Event(**fields | {"records": tuple((offset, value) for offset, value in fields["records"])})
 

@@ -16,30 +16,30 @@ class Story:
         self.events: Events = []
         self._time = count()
 
-    def add(self, kind: str, operation: str, **fields: object) -> "Story":
+    def add(self, kind: str, operation: str, **fields: object) -> Story:
         event = Event(kind, operation, next(self._time), **{"partition": "t-0", "client": "c", **fields})  # type: ignore[arg-type]
         self.events.append(event)
         return self
 
-    def sent(self, value: str, offset: int, client: str = "c") -> "Story":
+    def sent(self, value: str, offset: int, client: str = "c") -> Story:
         self.add("invoke", "send", value=value, client=client)
         return self.add("ok", "send", value=value, offset=offset, client=client)
 
-    def invoked(self, *values: str) -> "Story":
+    def invoked(self, *values: str) -> Story:
         for value in values:
             self.add("invoke", "send", value=value)
         return self
 
-    def polled(self, *records: tuple[int, str], start: int = -1, client: str = "r") -> "Story":
+    def polled(self, *records: tuple[int, str], start: int = -1, client: str = "r") -> Story:
         return self.add("ok", "poll", records=records, start=start, client=client)
 
-    def final(self, *records: tuple[int, str]) -> "Story":
+    def final(self, *records: tuple[int, str]) -> Story:
         return self.polled(*records, start=0, client=FINAL)
 
-    def end(self, offset: int) -> "Story":
+    def end(self, offset: int) -> Story:
         return self.add("invoke", "end").add("ok", "end", offset=offset)
 
-    def power_cut(self) -> "Story":
+    def power_cut(self) -> Story:
         return self.add("info", "power-cut", partition="", client="")
 
     def anomalies(self, **options: frozenset[str]) -> list[str]:

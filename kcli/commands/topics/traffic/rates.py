@@ -60,7 +60,7 @@ class Range(NamedTuple):
     def best_bound(self) -> float:
         return self.low if self.high == inf else self.high
 
-    def times(self, other: "Range") -> "Range":
+    def times(self, other: Range) -> Range:
         return Range(self.low * other.low, self.high * other.high if self.high else 0.0)
 
 

@@ -39,7 +39,7 @@ class Measures(NamedTuple):
     worst_topic: float
     mean_topic: float
 
-    def aims(self) -> "Measures":
+    def aims(self) -> Measures:
         """Return the targets at which the balancing search stops, which are slightly stricter than these limits."""
         return self._replace(
             disk=_below(self.disk, _AIM_MARGIN),
@@ -47,7 +47,7 @@ class Measures(NamedTuple):
             count_spread=self.count_spread * _AIM_SHARE,
         )
 
-    def for_tolerance(self, tolerance: float) -> "Measures":
+    def for_tolerance(self, tolerance: float) -> Measures:
         """Return these limits adjusted to a non-default tolerance.
 
         Counts are integers, so their limits never shrink.
@@ -62,11 +62,11 @@ class Measures(NamedTuple):
             mean_topic=self.mean_topic * factor,
         )
 
-    def above(self, limits: "Measures") -> list[str]:
+    def above(self, limits: Measures) -> list[str]:
         """Return the names of the imbalance metrics, such as "disk", whose values exceed those in `limits`."""
         return [name for name, value, limit in zip(self._fields, self, limits, strict=True) if value > limit]
 
-    def has_uneven_topics(self, limits: "Measures") -> bool:
+    def has_uneven_topics(self, limits: Measures) -> bool:
         return self.worst_topic > limits.worst_topic or self.mean_topic > limits.mean_topic
 
 

@@ -83,7 +83,7 @@ class ClusterHealth(NamedTuple):
     suspected: frozenset[TopicPartition] = frozenset()
     confirmed: frozenset[TopicPartition] = frozenset()
 
-    def after_survey(self, under_replicated: frozenset[TopicPartition]) -> "ClusterHealth":
+    def after_survey(self, under_replicated: frozenset[TopicPartition]) -> ClusterHealth:
         """Return the health updated with the partitions that are under-replicated now.
 
         A partition that was under-replicated before the run stops being ignored once it has recovered.
@@ -124,10 +124,10 @@ class RunState(NamedTuple):
     elections_tried: frozenset[TopicPartition] = frozenset()
     is_stopping: bool = False
 
-    def after_sending(self, submissions: Mapping[TopicPartition, Submission]) -> "RunState":
+    def after_sending(self, submissions: Mapping[TopicPartition, Submission]) -> RunState:
         return self._replace(submitted={**self.submitted, **submissions})
 
-    def after_rejection(self, reasons: Mapping[TopicPartition, str]) -> "RunState":
+    def after_rejection(self, reasons: Mapping[TopicPartition, str]) -> RunState:
         submitted = {partition: move for partition, move in self.submitted.items() if partition not in reasons}
         return self._replace(submitted=submitted, failed={**self.failed, **reasons})
 
@@ -187,7 +187,7 @@ class Decision(NamedTuple):
     is_finished: bool = False
     unelectable: tuple[TopicPartition, ...] = ()
 
-    def postponing(self, partitions: Set[TopicPartition], previous: RunState) -> "Decision":
+    def postponing(self, partitions: Set[TopicPartition], previous: RunState) -> Decision:
         """Return the decision without starting or cancelling these moves, so that the next round decides them again."""
         actions = self.actions._replace(
             cancel=tuple(partition for partition in self.actions.cancel if partition not in partitions),

@@ -38,6 +38,6 @@ class BrokerSendQueues(Generic[Item]):
             task.cancel()
 
 
-def _log_failure(task: "asyncio.Task[None]") -> None:
+def _log_failure(task: asyncio.Task[None]) -> None:
     if not task.cancelled() and task.exception() is not None:
         logger.error("sending to another broker failed", exc_info=task.exception())

@@ -103,7 +103,7 @@ class CoordinatorShard(Generic[C]):
         core: C,
         clock: Clock,
         config: CoordinatorConfig,
-        perform: Callable[["CoordinatorShard[C]", Any], None],
+        perform: Callable[[CoordinatorShard[C], Any], None],
         turns: ShardTurns,
         migrate: Callable[[], ShardMigration] | None = None,
     ) -> None:
@@ -172,7 +172,7 @@ class CoordinatorShard(Generic[C]):
         self.check_active()
         self._apply(decide(self.core, self.now()))
 
-    def stage(self, decide: Callable[[C, Now], Decision[R]]) -> "StagedDecision[C, R]":
+    def stage(self, decide: Callable[[C, Now], Decision[R]]) -> StagedDecision[C, R]:
         """Like `decide`, but buffer the records, to write them with those of requests received at the same time.
 
         Raises Rejected with this module's errors. If `decide` rejects the request, the returned StagedDecision raises

@@ -48,7 +48,7 @@ class LegacyGroupMigration:
         self.load_bytes = load_bytes
         self.done: set[tuple[UUID, int]] = set()
 
-    def of_shard(self, partition: Partition, partitions: int) -> "ShardMigration":
+    def of_shard(self, partition: Partition, partitions: int) -> ShardMigration:
         """Create the migration for one partition of __consumer_offsets, which has `partitions` partitions in total."""
         return ShardMigration(self, partition, partitions)
 

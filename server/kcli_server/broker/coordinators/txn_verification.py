@@ -48,7 +48,7 @@ class VerificationRequest(NamedTuple):
     producer: Producer
     partitions: Collection[TopicPartition]
     support: TxnSupport
-    result: "asyncio.Future[Mapping[TopicPartition, ErrorCode]]"
+    result: asyncio.Future[Mapping[TopicPartition, ErrorCode]]
 
     def tell(self, codes: Mapping[TopicPartition, ErrorCode]) -> None:
         if not self.result.done():
@@ -145,7 +145,7 @@ class TxnVerification:
             response: AddPartitionsToTxnResponse = await self._peers.request(
                 node, ApiKey.ADD_PARTITIONS_TO_TXN, request, ATTEMPT_MS
             )
-        except (Unreachable, Rejected):
+        except Unreachable, Rejected:
             for verification in taken.values():
                 verification.fail(ErrorCode.NETWORK_EXCEPTION)
             return

@@ -137,7 +137,7 @@ class ReplicaMoves:
             task.cancel()
         self._tasks.clear()
 
-    def _on_move_done(self, tp: TopicIdPartition, task: "asyncio.Task[None]") -> None:
+    def _on_move_done(self, tp: TopicIdPartition, task: asyncio.Task[None]) -> None:
         if self._tasks.get(tp) is task:
             del self._tasks[tp]
         if not task.cancelled() and (error := task.exception()) is not None:

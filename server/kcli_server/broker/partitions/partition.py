@@ -55,10 +55,10 @@ class PartitionHost:
 
     clock: Clock
     staged_writes: StagedWrites
-    propose_isr: "Callable[[Partition, ProposeIsr], None]"
-    log_failed: "Callable[[Partition, StorageFailed], None]" = lambda partition, error: None
+    propose_isr: Callable[[Partition, ProposeIsr], None]
+    log_failed: Callable[[Partition, StorageFailed], None] = lambda partition, error: None
     is_alive: Callable[[NodeId], bool] = lambda node: True
-    ticking: "dict[Partition, None]" = field(default_factory=dict)
+    ticking: dict[Partition, None] = field(default_factory=dict)
 
 
 class Partition:

@@ -19,7 +19,7 @@ class FetchWaiter(Protocol):
     @property
     def follows(self) -> bool: ...
 
-    def watch_also(self, partition: "WatchedPartition") -> None:
+    def watch_also(self, partition: WatchedPartition) -> None:
         """Add a partition to those whose new records wake this waiting Fetch request."""
         ...
 

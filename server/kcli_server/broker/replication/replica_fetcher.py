@@ -62,7 +62,7 @@ class ReplicaFetcherConfig:
     timeout_ms: int
 
     @staticmethod
-    def of(config: NodeConfig) -> "ReplicaFetcherConfig":
+    def of(config: NodeConfig) -> ReplicaFetcherConfig:
         limits = "replica.fetch.max.bytes", "replica.fetch.response.max.bytes", "replica.fetch.min.bytes"
         times = "replica.fetch.wait.max.ms", "replica.fetch.backoff.ms", "replica.socket.timeout.ms"
         return ReplicaFetcherConfig(*map(config.number, limits), *map(config.number, times))
@@ -141,7 +141,7 @@ class ReplicaFetcherManager:
         self._fetchers.clear()
         self._leaders.clear()
 
-    def _fetcher(self, leader: NodeId) -> "ReplicaFetcher | None":
+    def _fetcher(self, leader: NodeId) -> ReplicaFetcher | None:
         if leader not in self._fetchers:
             address = self._address_of(leader)
             if address is None:

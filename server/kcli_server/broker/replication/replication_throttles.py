@@ -37,7 +37,7 @@ class ReplicationThrottles:
         self.leaders, self.followers = Throttled(node), Throttled(node)
 
     @staticmethod
-    def of(config: NodeConfig) -> "ReplicationThrottles":
+    def of(config: NodeConfig) -> ReplicationThrottles:
         """Create the throttles from a node's configuration.
 
         Unused quota accumulates for half a window, so a move of ten windows exceeds its rate by less than a tenth.

@@ -80,7 +80,7 @@ async def latest_offsets(
                     offsets[topic_result.name, result.partition_index] = (
                         result.offset if not result.error_code else ErrorCode(result.error_code)
                     )
-        except (Unreachable, Rejected):
+        except Unreachable, Rejected:
             pass  # these partitions get NETWORK_EXCEPTION below
         for key, name in partitions:
             results[key] = offsets.get((name, key.partition), ErrorCode.NETWORK_EXCEPTION)

@@ -58,7 +58,7 @@ class PendingWrite(NamedTuple):
     """
 
     change: StateChange
-    done: "asyncio.Future[Rejected | None] | None"
+    done: asyncio.Future[Rejected | None] | None
 
 
 WriteDeadLetters = Callable[[str, Partition, Sequence[DeadRecords]], Awaitable[None]]
@@ -82,7 +82,7 @@ class SharePartitionLeader:
         first_offset: Callable[[Partition], Awaitable[int]],
         write_dead_letters: WriteDeadLetters,
         clock: Clock,
-        closed: "Callable[[SharePartitionLeader], None]",
+        closed: Callable[[SharePartitionLeader], None],
     ) -> None:
         """Set up one share group's state for a partition that this broker leads.
 
@@ -172,7 +172,7 @@ class SharePartitionLeader:
 
     def acknowledge(
         self, member_id: str, acknowledgements: Iterable[Acknowledgement]
-    ) -> "asyncio.Future[Rejected | None] | None":
+    ) -> asyncio.Future[Rejected | None] | None:
         """Apply acknowledgements. They are stored when the future returns None, or at once if there is no future.
 
         Raises Rejected, as `RecordDeliveries.acknowledge`.
@@ -208,7 +208,7 @@ class SharePartitionLeader:
 
     # writing
 
-    def _write(self, change: StateChange | None, done: "asyncio.Future[Rejected | None] | None") -> None:
+    def _write(self, change: StateChange | None, done: asyncio.Future[Rejected | None] | None) -> None:
         if change is None:
             return
         self._pending_writes.append(PendingWrite(change, done))
@@ -316,7 +316,7 @@ class SharePartitionLeader:
                 task.cancel()
 
 
-def _fields(batch: "object") -> tuple[int, int, int, int]:
+def _fields(batch: object) -> tuple[int, int, int, int]:
     return batch.first_offset, batch.last_offset, batch.delivery_state, batch.delivery_count  # type: ignore[attr-defined]
 
 

@@ -36,7 +36,7 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
     assignor: str | None = None
     classic_metadata: records.ClassicMember | None = None
 
-    def with_description(self, value: records.ConsumerMemberValue) -> "ConsumerGroupMember":
+    def with_description(self, value: records.ConsumerMemberValue) -> ConsumerGroupMember:
         """Return a copy of the member with the client details and subscription from a __consumer_offsets record."""
         classic_metadata = value.classic_member_metadata
         return replace(
@@ -52,7 +52,7 @@ class ConsumerGroupMember(ReconcilingMember[TopicIdPartition]):
             classic_metadata=None if classic_metadata == records.MISSING else classic_metadata,
         )
 
-    def with_assignment(self, value: records.ConsumerCurrentValue) -> "ConsumerGroupMember":
+    def with_assignment(self, value: records.ConsumerCurrentValue) -> ConsumerGroupMember:
         """Return a copy of the member with the epoch and assignment from a __consumer_offsets record."""
         known_states = {state.value for state in MemberState}
         return replace(

@@ -44,7 +44,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
     endpoint: records.Endpoint | None = None
     tags: tuple[records.Pair, ...] = ()
 
-    def with_description(self, value: records.StreamsMemberValue) -> "StreamsGroupMember":
+    def with_description(self, value: records.StreamsMemberValue) -> StreamsGroupMember:
         """Return a copy of this member with the client and process details from a __consumer_offsets record."""
         return replace(
             self,
@@ -72,7 +72,7 @@ class StreamsGroupMember(ReconcilingMember[TaskCopy]):
             client_tags=self.tags,
         )
 
-    def with_assignment(self, value: records.StreamsCurrentValue) -> "StreamsGroupMember":
+    def with_assignment(self, value: records.StreamsCurrentValue) -> StreamsGroupMember:
         """Return a copy of this member with the epoch and task assignment from a __consumer_offsets record."""
         assigned = (value.active_tasks, value.standby_tasks, value.warmup_tasks)
         revoking = (

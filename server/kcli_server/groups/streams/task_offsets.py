@@ -21,7 +21,7 @@ class TaskOffsets(NamedTuple):
         self,
         offsets: Iterable[heartbeat_messages.TaskOffset] | None,
         end_offsets: Iterable[heartbeat_messages.TaskOffset] | None,
-    ) -> "TaskOffsets":
+    ) -> TaskOffsets:
         """Return a copy with the task changelog offsets from a heartbeat; an argument of None changes nothing.
 
         Raises Rejected(INVALID_REQUEST).

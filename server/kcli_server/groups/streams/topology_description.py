@@ -46,7 +46,7 @@ class DescriptionUse(StrEnum):
 
     words: str
 
-    def __new__(cls, name: str, words: str) -> "DescriptionUse":
+    def __new__(cls, name: str, words: str) -> DescriptionUse:
         use = str.__new__(cls, name)
         use._value_ = name
         use.words = words

@@ -100,7 +100,7 @@ def _reassign(
     image: Image,
     entry: PartitionEntry,
     request: ReassignablePartition,
-    rules: "_TopicRules",
+    rules: _TopicRules,
     *,
     allows_other_factor: bool,
 ) -> PartitionChangeRecord | None:

@@ -28,7 +28,7 @@ class Config:
 
     values: Mapping[str, Value] = field(default_factory=dict)
 
-    def updated(self, fields: Fields) -> "Config":
+    def updated(self, fields: Fields) -> Config:
         """Return a copy with the values of a request or record applied; null removes a value. Raises Malformed."""
         changes: dict[str, Value | None] = {name: fields.text(name) for name in _TEXTS}
         changes |= {name: fields.flag(name) for name in _FLAGS}
@@ -37,7 +37,7 @@ class Config:
         values = {**self.values, **{name: value for name, value in changes.items() if name in fields.values}}
         return Config({name: value for name, value in values.items() if value is not None and value != ""})
 
-    def overridden_by(self, other: "Config") -> "Config":
+    def overridden_by(self, other: Config) -> Config:
         return Config({**self.values, **other.values})
 
     def to_json(self) -> JsonObject:

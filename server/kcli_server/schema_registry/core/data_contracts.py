@@ -19,7 +19,7 @@ class Metadata:
     sensitive: tuple[str, ...] = ()
 
     @classmethod
-    def read(cls, fields: Fields | None) -> "Metadata | None":
+    def read(cls, fields: Fields | None) -> Metadata | None:
         """Read the metadata of a schema from its JSON fields. Raises Malformed."""
         if fields is None:
             return None
@@ -31,11 +31,11 @@ class Metadata:
         tags, properties = dict(sorted(self.tags.items())), dict(sorted(self.properties.items()))
         return without_empty({"tags": tags or None, "properties": properties or None, "sensitive": [*self.sensitive]})
 
-    def overridden_by(self, other: "Metadata") -> "Metadata":
+    def overridden_by(self, other: Metadata) -> Metadata:
         sensitive = tuple(sorted({*self.sensitive, *other.sensitive}))
         return Metadata({**self.tags, **other.tags}, {**self.properties, **other.properties}, sensitive)
 
-    def with_version(self, version: int | None) -> "Metadata":
+    def with_version(self, version: int | None) -> Metadata:
         """Return a copy of the schema metadata with its version property set to `version`, or removed if None."""
         properties = {name: value for name, value in self.properties.items() if name != VERSION_PROPERTY}
         return replace(self, properties=properties | ({} if version is None else {VERSION_PROPERTY: str(version)}))
@@ -59,7 +59,7 @@ class Rule:
     disabled: bool
 
     @classmethod
-    def read(cls, fields: Fields) -> "Rule":
+    def read(cls, fields: Fields) -> Rule:
         defaults = {"kind": "TRANSFORM", "mode": "WRITEREAD"}
         texts = {name: fields.text(name) or defaults.get(name, "") for name in _RULE_TEXTS}
         return cls(texts, fields.text_set("tags"), fields.text_map("params"), bool(fields.flag("disabled")))
@@ -90,7 +90,7 @@ class RuleSet:
     enable_at: str | None
 
     @classmethod
-    def read(cls, fields: Fields | None) -> "RuleSet | None":
+    def read(cls, fields: Fields | None) -> RuleSet | None:
         """Read the rules of a schema from their JSON fields. Raises Malformed."""
         if fields is None:
             return None
@@ -101,7 +101,7 @@ class RuleSet:
         phases = {phase: [rule.to_json() for rule in rules] for phase, rules in self.rules.items()}
         return without_empty({**phases, "enableAt": self.enable_at})
 
-    def overridden_by(self, other: "RuleSet") -> "RuleSet":
+    def overridden_by(self, other: RuleSet) -> RuleSet:
         merged = {}
         for phase, rules in other.rules.items():
             replaced_names = {rule.name for rule in rules}

@@ -24,7 +24,7 @@ class Fields:
         self.values: Mapping[str, object] = value
 
     @classmethod
-    def parse(cls, data: bytes, name: str) -> "Fields":
+    def parse(cls, data: bytes, name: str) -> Fields:
         try:
             return cls(orjson.loads(data), name)
         except orjson.JSONDecodeError as error:
@@ -61,11 +61,11 @@ class Fields:
             raise Malformed(f"{name} must be true or false")
         return value == "true"
 
-    def child(self, name: str) -> "Fields | None":
+    def child(self, name: str) -> Fields | None:
         value = self.values.get(name)
         return None if value is None else Fields(value, name)
 
-    def children(self, name: str) -> list["Fields"]:
+    def children(self, name: str) -> list[Fields]:
         return [Fields(value, f"Each of {name}") for value in self._array(name)]
 
     def text_set(self, name: str) -> list[str]:

@@ -40,7 +40,7 @@ class Schema:
     rule_set: RuleSet | None = None
 
     @classmethod
-    def read(cls, fields: Fields) -> "Schema":
+    def read(cls, fields: Fields) -> Schema:
         """Read a schema from the JSON of a request or of a `_schemas` record. Raises Malformed."""
         references = tuple(
             Reference(

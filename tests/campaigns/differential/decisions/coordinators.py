@@ -56,7 +56,7 @@ class LogRecord(NamedTuple):
     value: bytes | None
 
     @classmethod
-    def parse(cls, text: str) -> "LogRecord":
+    def parse(cls, text: str) -> LogRecord:
         producer_id, *parts = text.split(":")
         return cls(int(producer_id), *(None if part == "-" else bytes.fromhex(part) for part in parts))
 

@@ -66,7 +66,7 @@ class HiddenState(NamedTuple):
     is_initial_rebalance: bool
 
     @classmethod
-    def of(cls, kcli: KcliCoordinator) -> "HiddenState":
+    def of(cls, kcli: KcliCoordinator) -> HiddenState:
         members = getattr(kcli.group, "members", {}).values()
         return cls(
             pending_ids=frozenset(getattr(kcli.group, "pending_member_ids", ())),

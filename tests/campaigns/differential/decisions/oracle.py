@@ -19,7 +19,7 @@ Lines = list[list[str]]
 
 
 class Oracle:
-    def __init__(self, process: "subprocess.Popen[str]") -> None:
+    def __init__(self, process: subprocess.Popen[str]) -> None:
         self._process = process
 
     def run(self, *words: object) -> Lines:

@@ -46,7 +46,7 @@ class Work:
     def format(self) -> None:
         assert self("storage", "format", "-t", "8oKgTfwXTvOPGWGdX6gbcQ", "-c", "server.properties")[2] == 0
 
-    def foreground(self, *line: str) -> "subprocess.Popen[bytes]":
+    def foreground(self, *line: str) -> subprocess.Popen[bytes]:
         words = [sys.executable, "-m", "kcli", "server-start", "server.properties", *line]
         process = subprocess.Popen(
             words,

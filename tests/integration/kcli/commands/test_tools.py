@@ -11,7 +11,7 @@ from kcli.command_line import confluent_scripts, kafka_scripts
 ROOT = Path(__file__).parents[4]
 
 
-def run_shell(line: str, directory: Path, path: str = "") -> "subprocess.CompletedProcess[str]":
+def run_shell(line: str, directory: Path, path: str = "") -> subprocess.CompletedProcess[str]:
     """Run a shell command in a directory where `my env/bin/kcli` runs this checkout."""
     program = directory / "my env" / "bin" / "kcli"
     program.parent.mkdir(parents=True, exist_ok=True)

@@ -52,6 +52,6 @@ def test_a_batch_that_passes_the_quick_check_can_be_decoded(seed: int) -> None:
     data[rng.randrange(min(len(data), 40))] = rng.randrange(256)
     try:
         spans = record_spans.find_spans(bytes(data), head.count)
-    except (record_spans.NeedsCheckedRead, IndexError):
+    except record_spans.NeedsCheckedRead, IndexError:
         return
     assert len(list(checked_records.read_records(bytes(data), head))) == len(spans)

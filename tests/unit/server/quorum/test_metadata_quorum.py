@@ -49,7 +49,7 @@ class Threads(ThreadPoolExecutor):
         super().__init__(1)
         self.held: list[Callable[[], None]] = []
 
-    def submit(self, fn: Callable[..., Any], /, *args: Any, **named: Any) -> "Future[Any]":
+    def submit(self, fn: Callable[..., Any], /, *args: Any, **named: Any) -> Future[Any]:
         future: Future[Any] = Future()
         self.held.append(lambda: future.set_result(fn(*args, **named)))
         return future

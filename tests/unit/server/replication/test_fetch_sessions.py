@@ -45,7 +45,7 @@ class Client:
         self.epoch = self.epoch + 1 if self.session else 0
         return plan
 
-    def begin(self, *partitions: tuple[str, int]) -> "Client":
+    def begin(self, *partitions: tuple[str, int]) -> Client:
         plan = self.fetch(*partitions)
         plan.changed_partitions([partition_data(p) for _, p in planned_partitions(plan)])
         return self

@@ -39,7 +39,7 @@ def test_listens_is_true_only_for_the_process_that_listens_on_the_port() -> None
         assert not processes.listens(os.getpid(), 1)
 
 
-def waiting_program(*words: object) -> "subprocess.Popen[bytes]":
+def waiting_program(*words: object) -> subprocess.Popen[bytes]:
     """Start a Python process with these arguments, which exits when its standard input is closed."""
     process = subprocess.Popen([sys.executable, *map(str, words)], stdin=subprocess.PIPE, stdout=subprocess.PIPE)
     assert process.stdout
