@@ -9,15 +9,13 @@ from contextlib import ExitStack
 from enum import StrEnum
 from pathlib import Path
 from statistics import median
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from benchmarks.measures import level
 from benchmarks.stock import StockKafka
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import Node
 
-K = TypeVar("K")
-T = TypeVar("T")
 # The data of one round is deleted before the next round.
 QUICK_DELETION = {"log.segment.delete.delay.ms": "100", "log.initial.task.delay.ms": "100"}
 Figures = tuple[Sequence[float], Sequence[float]]  # ours and Kafka's, one value per round
@@ -94,7 +92,7 @@ class Row(NamedTuple):
         return f"{start}{median(theirs):10.2f} {self.unit:4} {self.ratio:6.2f}x {spread:14}{note}".rstrip()
 
 
-def in_turn(
+def in_turn[T](
     rounds: int, ours: Callable[[], T], theirs: Callable[[], T], *, written: int = 0
 ) -> tuple[list[T], list[T]]:
     """Call both sides alternately, `rounds` times, and return the results of each side.
@@ -105,7 +103,7 @@ def in_turn(
     return runs["ours"], runs["theirs"]
 
 
-def in_turns(rounds: int, sides: Mapping[K, Callable[[], T]], *, written: int = 0) -> dict[K, list[T]]:
+def in_turns[K, T](rounds: int, sides: Mapping[K, Callable[[], T]], *, written: int = 0) -> dict[K, list[T]]:
     """The same as `in_turn`, for any number of sides."""
     runs: dict[K, list[T]] = {key: [] for key in sides}
     for _ in range(rounds):
@@ -116,7 +114,7 @@ def in_turns(rounds: int, sides: Mapping[K, Callable[[], T]], *, written: int = 
     return runs
 
 
-def figures_of(runs: tuple[Sequence[T], Sequence[T]], pick: Callable[[T], float]) -> Figures:
+def figures_of[T](runs: tuple[Sequence[T], Sequence[T]], pick: Callable[[T], float]) -> Figures:
     """Return one figure from each run of both sides."""
     ours, theirs = runs
     return [pick(run) for run in ours], [pick(run) for run in theirs]

@@ -5,14 +5,12 @@ and nothing that the user does would change it. A command that can do without th
 """
 
 from collections.abc import Iterable, Mapping
-from typing import TypeVar
 
 from kcli.client.admin import Admin
 from kcli.client.model import Topic
 from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
-Item = TypeVar("Item")
 # Apache Kafka never returns the last two for a query of kcli.
 NOT_OFFERED = (ErrorCode.UNSUPPORTED_VERSION, ErrorCode.INVALID_REQUEST, ErrorCode.POLICY_VIOLATION)
 
@@ -35,7 +33,7 @@ def require_replicas(topics: Iterable[Topic], consequence: str) -> None:
         raise Failure(f"This cluster does not report the replicas of its partitions, so {consequence}.")
 
 
-def real_failures(admin: Admin, failed: Mapping[Item, BrokerError]) -> dict[Item, BrokerError]:
+def real_failures[Item](admin: Admin, failed: Mapping[Item, BrokerError]) -> dict[Item, BrokerError]:
     """Return the errors in `failed`, except those that only mean that the cluster does not support the request."""
     examples = {error.code: error for error in failed.values()}
     not_offered = {code for code, error in examples.items() if is_not_offered(admin, error)}

@@ -5,7 +5,7 @@ restore a reverted change, the user specifies its entry.
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 import click
 
@@ -24,9 +24,6 @@ OUTCOME_NOTES = {REJECTED: " (partly rejected)", UNKNOWN: " (outcome unknown)"}
 class Identified(Protocol):
     @property
     def id(self) -> str: ...
-
-
-Change = TypeVar("Change", bound=Identified)
 
 
 def unreadable_entries(corrupt: Sequence[Failure]) -> tuple[str, ...]:
@@ -210,7 +207,7 @@ def settle_undo(journal: Journal[EntryType], entry: EntryType) -> None:
         journal.complete(unfinished.id, outcome=DONE)
 
 
-def explain_undone(
+def explain_undone[Change: Identified](
     command: Sequence[str],
     undo: Change,
     earlier: Change | None,

@@ -1,7 +1,7 @@
 """Optional reads. A failed read returns `Unknown`, which cannot be mistaken for an empty result."""
 
 from collections.abc import Callable
-from typing import TypeVar, final
+from typing import final
 
 from kcli.changes import outcomes
 from kcli.client.admin import Admin
@@ -11,7 +11,6 @@ from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.errors import ClusterChanged, Failure, WrongRule
 from kcli_protocol.errors import Rejected
 
-Result = TypeVar("Result")
 # How long each call for a preview may take.
 PREVIEW_TIMEOUT_MS = 5000
 
@@ -27,7 +26,7 @@ class Unknown:
         self.failure = failure
 
 
-def if_allowed(
+def if_allowed[Result](
     read: Callable[[], Result], is_rejection: Callable[[Failure], bool] = outcomes.is_rejection
 ) -> Result | Unknown:
     """Return the result of `read`, or Unknown if the user is not authorized or the cluster does not support it.
@@ -43,7 +42,7 @@ def if_allowed(
         return Unknown(failure)
 
 
-def if_available(admin: Admin, read: Callable[[], Result], *, is_preview: bool = True) -> Result | Unknown:
+def if_available[Result](admin: Admin, read: Callable[[], Result], *, is_preview: bool = True) -> Result | Unknown:
     """Call `read` to fetch optional data from the cluster; return Unknown if it fails or times out.
 
     is_preview  false if Unknown would stop or limit a change, so that the read has to wait for slow brokers

@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from contextlib import AbstractContextManager
-from typing import ClassVar, Generic, TypeVar
+from typing import ClassVar, TypeVar
 
 from kcli import guard
 from kcli.changes import outcomes
@@ -22,7 +22,7 @@ Errors = Mapping[Key, BrokerError | None]
 TopicIds = Mapping[str, str]
 
 
-class Resources(ABC, Generic[Key, Value]):
+class Resources[Key: Hashable, Value](ABC):
     """Reads and changes one kind of cluster resource, such as topic configs, as a mapping of keys to values.
 
     may_lag     whether a read may return a stale value: brokers learn of most changes from the controller

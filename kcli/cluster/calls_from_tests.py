@@ -2,15 +2,11 @@
 
 import functools
 from collections.abc import Callable
-from typing import ParamSpec, TypeVar
 
 from kcli.errors import Failure
 
-P = ParamSpec("P")
-R = TypeVar("R")
 
-
-def fails_at_caller(method: Callable[P, R]) -> Callable[P, R]:
+def fails_at_caller[**P, R](method: Callable[P, R]) -> Callable[P, R]:
     """Decorate a method so that a Failure's traceback ends at the calling test's line, and shows the advice."""
 
     @functools.wraps(method)

@@ -2,14 +2,11 @@
 
 import sys
 from collections.abc import Callable
-from typing import TypeVar
 
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.polling import Polling
 from kcli.printing import print_message
-
-V = TypeVar("V")
 
 FIRST_POLL_S = 0.005
 LONGEST_POLL_S = 0.05
@@ -23,7 +20,7 @@ class Obstacle(Exception):
     """Raised by a check whose condition is not met yet; the message describes the current state."""
 
 
-def wait_for(check: Callable[[], V], problem: str, timeout_s: float, advice: str) -> V:
+def wait_for[V](check: Callable[[], V], problem: str, timeout_s: float, advice: str) -> V:
     """Repeat a check until it returns, and return its result.
 
     Cluster errors are retried too, since a node may just have been killed.

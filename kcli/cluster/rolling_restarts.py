@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 import click
 
@@ -10,7 +10,6 @@ from kcli.command_line.option_types import INT, Duration
 from kcli.errors import INTERRUPTED, Failure
 
 DEFAULT_TIMEOUT_S = 300
-Item = TypeVar("Item")
 
 
 def timeout_option(function: Callable[..., Any]) -> Callable[..., Any]:
@@ -24,7 +23,7 @@ def timeout_option(function: Callable[..., Any]) -> Callable[..., Any]:
     )(function)
 
 
-def restart_in_turn(
+def restart_in_turn[Item](
     items: Sequence[Item], name: Callable[[Item], str], restart: Callable[[Item, str], None], status_command: str
 ) -> dict[str, str]:
     """Restart nodes or hosts one at a time, and return how long each restart took, by name.

@@ -4,7 +4,6 @@ Consumer and streams groups share the journal.
 """
 
 from collections.abc import Callable, Collection, Iterable, Mapping
-from typing import TypeVar
 
 from kcli.changes.execution import Change
 from kcli.changes.journal import ChangeEntry, Document, Journal, read_entry
@@ -17,7 +16,6 @@ from kcli.groups.render import resets as render
 from kcli.report import printable
 from kcli_protocol.errors import ErrorCode
 
-Item = TypeVar("Item")
 GroupPartition = tuple[str, TopicPartition]
 Offsets = Mapping[TopicPartition, CommittedOffset]
 JOURNAL = Journal(
@@ -29,18 +27,18 @@ JOURNAL = Journal(
 )
 
 
-def by_group(values: Mapping[GroupPartition, Item]) -> dict[str, dict[TopicPartition, Item]]:
+def by_group[Item](values: Mapping[GroupPartition, Item]) -> dict[str, dict[TopicPartition, Item]]:
     groups: dict[str, dict[TopicPartition, Item]] = {}
     for (group, partition), value in values.items():
         groups.setdefault(group, {})[partition] = value
     return groups
 
 
-def flattened(groups: Mapping[str, Mapping[TopicPartition, Item]]) -> dict[GroupPartition, Item]:
+def flattened[Item](groups: Mapping[str, Mapping[TopicPartition, Item]]) -> dict[GroupPartition, Item]:
     return {(group, partition): value for group, values in groups.items() for partition, value in values.items()}
 
 
-def send_by_group(
+def send_by_group[Item](
     groups: Mapping[str, Mapping[TopicPartition, Item]],
     send: Callable[[Mapping[str, Mapping[TopicPartition, Item]]], Mapping[str, Errors[TopicPartition] | BrokerError]],
 ) -> dict[GroupPartition, BrokerError | None]:

@@ -3,14 +3,12 @@
 import functools
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import TypeVar
 
 from kcli.command_line import options
 from kcli.command_line.options import Body
 from kcli.errors import BrokerError, Failure, exception_class
 from kcli.presentation import Presentation
 
-Result = TypeVar("Result")
 TIMEOUT_MS = 30_000
 
 
@@ -18,7 +16,7 @@ TIMEOUT_MS = 30_000
 own_connection = options.connection(timeout_ms=TIMEOUT_MS)
 
 
-def group_connection(body: Callable[..., Result]) -> Body:
+def group_connection[Result](body: Callable[..., Result]) -> Body:
     """Decorate a group command such as consumer-groups so that it receives `admin`, and fails in Kafka's words."""
 
     @functools.wraps(body)

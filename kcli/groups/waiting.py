@@ -1,7 +1,6 @@
 """Wait until a group of a local cluster, of any type, is stable, or has consumed the records of its topics."""
 
 from collections.abc import Collection, Iterator, Mapping
-from typing import TypeVar
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
@@ -18,9 +17,6 @@ from kcli.text.units import count_of
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records import batch, body, control
 from kcli_protocol.special_timestamps import EARLIEST
-
-K = TypeVar("K")
-V = TypeVar("V")
 
 # A request to a paused node must not take up the whole wait.
 TIMEOUTS = dict.fromkeys(("request.timeout.ms", "default.api.timeout.ms"), str(SILENCE_LIMIT_MS))
@@ -205,7 +201,7 @@ def _entry(fetched: FetchedBatch) -> LogEntry:
     return LogEntry(fetched.count if len(fetched.data) == header.size else header.count, producer_id)
 
 
-def _unwrap(results: Mapping[K, V | BrokerError]) -> dict[K, V]:
+def _unwrap[K, V](results: Mapping[K, V | BrokerError]) -> dict[K, V]:
     """Return the results of an admin call, or raise the first error among them."""
     values = {}
     for key, result in results.items():

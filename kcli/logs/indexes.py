@@ -7,7 +7,7 @@ Source: KIP-33 (time index), KIP-98 (transaction index, producer snapshots).
 import struct
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kcli.errors import Failure
 from kcli.logs.internal_records import tolerant_reader
@@ -35,9 +35,6 @@ class TimeEntry(NamedTuple):
 
     timestamp_ms: int
     offset: int
-
-
-Entry = TypeVar("Entry", OffsetEntry, TimeEntry)
 
 
 class AbortedTxn(NamedTuple):
@@ -80,7 +77,7 @@ def read_time_index(data: bytes, base: int) -> list[TimeEntry]:
     return [TimeEntry(time_ms, base + relative) for time_ms, relative in _TIME.iter_unpack(data[:complete_bytes])]
 
 
-def used_entries(entries: Sequence[Entry], base: int) -> Iterator[Entry]:
+def used_entries[Entry: (OffsetEntry, TimeEntry)](entries: Sequence[Entry], base: int) -> Iterator[Entry]:
     """Yield the index entries before the preallocated space."""
     for index, entry in enumerate(entries):
         if index and entry.offset == base:

@@ -14,7 +14,7 @@ from starlette.types import Receive, Scope, Send
 from kcli.errors import Failure
 from kcli.monitor.json_output import Row, failure_row
 
-Events = Generator[Row, None, None]
+Events = Generator[Row]
 
 
 def limited(events: Events, slots: threading.Semaphore, rejection: Failure) -> Events:
@@ -56,7 +56,7 @@ class EventStream(Response):
         await send({"type": "http.response.body"})
 
 
-def _lines(events: Events, is_ending: Callable[[], bool]) -> Generator[bytes, None, None]:
+def _lines(events: Events, is_ending: Callable[[], bool]) -> Generator[bytes]:
     with closing(events):
         try:
             for event in events:

@@ -34,7 +34,7 @@ ZONE_NAME = re.compile(r"[\w/+:-]+", re.ASCII)
 NARROW_IT = "Narrow it by timestamp, partition or offset, or run it in a terminal."
 
 
-def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row, None, None]:
+def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row]:
     """Run a SQL query and yield its events: first `line`, then `columns` and `rows` of strings, and last `notices`.
 
     `statement` is the number of the statement that the rows belong to, from 0.

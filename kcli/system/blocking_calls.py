@@ -8,7 +8,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable
 from functools import wraps
-from typing import TYPE_CHECKING, ParamSpec, TypeVar
+from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from concurrent.futures import Future
@@ -16,23 +16,21 @@ if TYPE_CHECKING:
 STEP_S = 0.1
 LONGEST_WAIT_S = STEP_S if sys.platform == "win32" else float("inf")
 
-Arguments = ParamSpec("Arguments")
-Result = TypeVar("Result")
 # Passes on the steps of a wait, and does other work between them.
 StepLoop = Callable[[Iterable[object]], Iterable[object]]
 
 
-def wait(attempt: Callable[[float | None], Result], timeout_s: float | None) -> Result:
+def wait[Result](attempt: Callable[[float | None], Result], timeout_s: float | None) -> Result:
     """Call a function that takes a timeout, returns a false value when that expires, and may be repeated."""
     return wait_in_steps(attempt, timeout_s) if sys.platform == "win32" else attempt(timeout_s)
 
 
-def interruptible(function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
+def interruptible[**Arguments, Result](function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
     """Decorate a function that blocks. After Ctrl-C it may still be running, so its socket must not be used again."""
     return in_thread(function) if sys.platform == "win32" else function
 
 
-def wait_in_steps(attempt: Callable[[float], Result], timeout_s: float | None) -> Result:
+def wait_in_steps[Result](attempt: Callable[[float], Result], timeout_s: float | None) -> Result:
     deadline_s = float("inf") if timeout_s is None else time.monotonic() + timeout_s
     while True:
         remaining_s = max(deadline_s - time.monotonic(), 0)
@@ -41,7 +39,7 @@ def wait_in_steps(attempt: Callable[[float], Result], timeout_s: float | None) -
             return result
 
 
-def in_thread(function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
+def in_thread[**Arguments, Result](function: Callable[Arguments, Result]) -> Callable[Arguments, Result]:
     """Return a function that leaves the calls of the main thread to another thread, and waits for their results."""
     import contextvars  # only Windows needs these
     import threading
@@ -61,7 +59,7 @@ def in_thread(function: Callable[Arguments, Result]) -> Callable[Arguments, Resu
     return call
 
 
-def call_beside(function: Callable[[], Result], iterate: StepLoop) -> Future[Result]:
+def call_beside[Result](function: Callable[[], Result], iterate: StepLoop) -> Future[Result]:
     """Call a function in another thread, and return its finished future. Meanwhile `iterate` gets a step every STEP_S.
 
     If `iterate` raises, the call is abandoned, and does not delay the end of the process.
@@ -84,7 +82,7 @@ def call_beside(function: Callable[[], Result], iterate: StepLoop) -> Future[Res
     return future
 
 
-def is_done(future: Future[Result], timeout_s: float | None) -> bool:
+def is_done[Result](future: Future[Result], timeout_s: float | None) -> bool:
     """Wait for a call in another thread, and return whether it has ended."""
 
     def ends_within(step_s: float | None) -> bool:
@@ -97,6 +95,6 @@ def is_done(future: Future[Result], timeout_s: float | None) -> bool:
     return wait(ends_within, timeout_s)
 
 
-def result_of(future: Future[Result]) -> Result:
+def result_of[Result](future: Future[Result]) -> Result:
     is_done(future, None)
     return future.result()

@@ -8,15 +8,12 @@ import os
 import sys
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 IN_USE_TIMEOUT_S = 2.0  # how long another kcli or a virus scanner may keep a file open
 RETRY_S = 0.01
 
-Result = TypeVar("Result")
 
-
-def when_not_in_use(operation: Callable[[], Result]) -> Result:
+def when_not_in_use[Result](operation: Callable[[], Result]) -> Result:
     """Run an operation on a file. On Windows, retry it while another process uses the file. Raises OSError."""
     if sys.platform == "win32":
         deadline_s = time.monotonic() + IN_USE_TIMEOUT_S

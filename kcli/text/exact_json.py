@@ -51,7 +51,7 @@ def dumps(value: JsonValue) -> bytes:
 
 def _text(value: JsonValue) -> str:
     if isinstance(value, dict):
-        return "{" + ",".join(map("{}:{}".format, map(_text, value), map(_text, value.values()))) + "}"
+        return "{" + ",".join(map("{}:{}".format, map(_text, value), map(_text, value.values()), strict=False)) + "}"
     if isinstance(value, list):
         return "[" + ",".join(map(_text, value)) + "]"
     return value.text if isinstance(value, LongFraction) else json.dumps(value, ensure_ascii=False)

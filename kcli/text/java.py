@@ -7,11 +7,9 @@ output keeps it; JSON is sorted.
 import math
 import struct
 from collections.abc import Collection
-from typing import TypeVar
 
 from kcli_protocol.hashing import java_hash
 
-Partition = TypeVar("Partition", bound=tuple[str, int])  # a topic and a partition
 _BEYOND_FLOAT = 3.4028235677973366e38  # rounds to a number that is too large for a float
 
 
@@ -21,7 +19,7 @@ def hash_order(names: Collection[str]) -> list[str]:
     return sorted(sorted(names), key=lambda name: _bucket(java_hash(name), capacity))
 
 
-def partition_order(partitions: Collection[Partition]) -> list[Partition]:
+def partition_order[Partition: tuple[str, int]](partitions: Collection[Partition]) -> list[Partition]:
     """Sort partitions in the iteration order of a Java HashSet of TopicPartitions that was filled in sorted order."""
     capacity = _capacity(16, len(partitions))
     return sorted(

@@ -1,5 +1,3 @@
 """The type of parsed JSON."""
 
-from typing import TypeAlias
-
-JsonValue: TypeAlias = "dict[str, JsonValue] | list[JsonValue] | str | int | float | bool | None"
+type JsonValue = "dict[str, JsonValue] | list[JsonValue] | str | int | float | bool | None"

@@ -19,7 +19,7 @@ def has_shell_wildcard(pattern: str) -> bool:
     return bool(re.search(r"(?:^|(?<!\\)[\w-])\*", pattern))
 
 
-def compile_pattern(pattern: AnyStr, flags: int = 0) -> re.Pattern[AnyStr]:
+def compile_pattern[AnyStr: (bytes, str)](pattern: AnyStr, flags: int = 0) -> re.Pattern[AnyStr]:
     """Compile a user's pattern. Raises re.error."""
     try:
         return _compile(pattern, flags)
@@ -27,7 +27,7 @@ def compile_pattern(pattern: AnyStr, flags: int = 0) -> re.Pattern[AnyStr]:
         raise re.error("it is too large, or nested too deeply") from error
 
 
-def _compile(pattern: AnyStr, flags: int) -> re.Pattern[AnyStr]:
+def _compile[AnyStr: (bytes, str)](pattern: AnyStr, flags: int) -> re.Pattern[AnyStr]:
     text = pattern if isinstance(pattern, str) else pattern.decode()
     if "[" in text and re.search(_NESTED_SET, re.sub(_ESCAPE, "", text)):
         with suppress(ValueError):  # a literal bracket, as in [[(]
@@ -42,7 +42,7 @@ def _compile(pattern: AnyStr, flags: int) -> re.Pattern[AnyStr]:
         raise
 
 
-def _compile_java(pattern: AnyStr, flags: int) -> re.Pattern[AnyStr]:
+def _compile_java[AnyStr: (bytes, str)](pattern: AnyStr, flags: int) -> re.Pattern[AnyStr]:
     from kcli_protocol import java_patterns
 
     compiled: re.Pattern[AnyStr] = java_patterns.compile_pattern(pattern, flags)

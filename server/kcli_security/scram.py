@@ -22,7 +22,7 @@ MAX_ITERATIONS = 16_384
 
 MAX_CLIENT_ITERATIONS = 1_000_000  # a client rejects more, to limit its work
 
-Conversation = Generator[bytes, bytes, None]
+Conversation = Generator[bytes, bytes]
 
 _deriving = threading.Lock()  # simultaneous logins wait for the first derivation instead of repeating it
 

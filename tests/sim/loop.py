@@ -22,9 +22,8 @@ import selectors
 from collections import deque
 from collections.abc import Callable, Coroutine, Mapping
 from random import Random
-from typing import Any, TypeVar
+from typing import Any
 
-T = TypeVar("T")
 JITTER_S = 0.000_1
 
 
@@ -229,12 +228,12 @@ def current_process() -> Process | None:
     return _PROCESS.get()
 
 
-def spawn(process: Process, main: Callable[[], Coroutine[Any, Any, T]]) -> asyncio.Task[T]:
+def spawn[T](process: Process, main: Callable[[], Coroutine[Any, Any, T]]) -> asyncio.Task[T]:
     """Start `main` as a task of `process`."""
     return asyncio.get_running_loop().create_task(main(), context=process.context)
 
 
-def simulate(main: Coroutine[Any, Any, T], rng: Random | None = None) -> T:
+def simulate[T](main: Coroutine[Any, Any, T], rng: Random | None = None) -> T:
     """Run `main` in a new event loop that starts at time 0. Raises any exception that was not handled."""
     loop = SimLoop(rng)
     gc.disable()  # a simulation is short, and its reference cycles are collected afterwards

@@ -7,7 +7,7 @@ timeout it retries and ignores the response to the earlier request.
 
 from collections.abc import Coroutine
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, cast
+from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages.fetch import FetchPartition, FetchRequest, PartitionData
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from tests.sim.replica_parts import Replica
     from tests.sim.replica_world import World
 
-T = TypeVar("T")
 PLACE = "t-0"
 PATIENCE = 0.15  # the probability, on each turn, that a waiting client times out and retries
 RENEWAL = 0.05  # the probability that a producer takes a new producer ID before a window of batches
@@ -229,7 +228,7 @@ class Reader(_Client):
         self.world.send(target.node, self.name, on_response)
 
 
-def _at_once(coroutine: Coroutine[Any, Any, T]) -> T:
+def _at_once[T](coroutine: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine that never has to wait, and return its result."""
     try:
         coroutine.send(None)

@@ -4,7 +4,6 @@ import asyncio
 import re
 from collections.abc import Callable, Coroutine
 from random import Random
-from typing import TypeVar
 from uuid import UUID
 
 import pytest
@@ -30,7 +29,6 @@ from tests.support.server_parts.simulated_waiting import until
 from tests.support.servers.nodes import CLUSTER_ID
 from tests.support.thorough import seeds
 
-T = TypeVar("T")
 SEEDS = seeds(1, thorough=12)
 
 
@@ -341,7 +339,7 @@ def test_deposed_controllers_log_is_truncated_off_the_event_loop(seed: int, cras
     simulate(main(), Random(seed))
 
 
-async def _until(probe: Callable[[], T]) -> T:
+async def _until[T](probe: Callable[[], T]) -> T:
     async with asyncio.timeout(60):
         while True:
             await asyncio.sleep(0.001)

@@ -10,15 +10,13 @@ import threading
 from collections import deque
 from collections.abc import Callable
 from time import monotonic
-from typing import TypeVar
 
-T = TypeVar("T")
 STEP_S = 0.02
 SLOW_STEP_S = 0.2  # for a condition that starts a process or connects to a cluster
 API_VERSIONS_V0 = struct.pack(">ihhih", 10, 18, 0, 7, -1)
 
 
-def until(condition: Callable[[], T], seconds: float, what: str, step_s: float = STEP_S) -> T:
+def until[T](condition: Callable[[], T], seconds: float, what: str, step_s: float = STEP_S) -> T:
     """Call `condition` until its result is true, and return the result. Raises TimeoutError, which mentions `what`."""
     deadline = monotonic() + seconds
     never = threading.Event()

@@ -9,9 +9,7 @@ has begun when its round did. It begins again in three cases:
 """
 
 from collections.abc import Collection, Hashable, Iterable, Mapping
-from typing import Generic, NamedTuple, TypeVar
-
-Key = TypeVar("Key", bound=Hashable)
+from typing import NamedTuple
 
 # The backoff before the third and later rounds; the second follows at once.
 SHORTEST_PAUSE_S = 0.05
@@ -33,7 +31,7 @@ class _KeyState:
         self.is_extended = False  # whether it has got more time because its broker was replaced
 
 
-class RetrySchedule(Generic[Key]):
+class RetrySchedule[Key: Hashable]:
     """`pending` has the keys of the next round. The call ends when there are none."""
 
     def __init__(self, keys: Iterable[Key]) -> None:

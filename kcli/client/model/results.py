@@ -5,28 +5,27 @@ from typing import TypeVar
 
 from kcli.errors import BrokerError, Failure, Unreachable
 
-Key = TypeVar("Key")
 Value = TypeVar("Value")
 ByBroker = Mapping[int, Value | BrokerError | Unreachable]  # sorted by broker id
 
 
-def require(result: Value | BrokerError | Unreachable) -> Value:
+def require[Value](result: Value | BrokerError | Unreachable) -> Value:
     """Return a result, or raise it if it is an error."""
     if isinstance(result, Failure):
         raise result
     return result
 
 
-def require_all(results: Mapping[Key, Value | BrokerError | Unreachable]) -> dict[Key, Value]:
+def require_all[Key, Value](results: Mapping[Key, Value | BrokerError | Unreachable]) -> dict[Key, Value]:
     """Return the results, or raise the first error among them."""
     return {key: require(result) for key, result in results.items()}
 
 
-def successes(results: Mapping[Key, Value | BrokerError | Unreachable]) -> dict[Key, Value]:
+def successes[Key, Value](results: Mapping[Key, Value | BrokerError | Unreachable]) -> dict[Key, Value]:
     return {key: result for key, result in results.items() if not isinstance(result, Failure)}
 
 
-def broker_errors(results: Mapping[Key, object]) -> dict[Key, BrokerError]:
+def broker_errors[Key](results: Mapping[Key, object]) -> dict[Key, BrokerError]:
     return {key: as_broker_error(result) for key, result in results.items() if isinstance(result, Failure)}
 
 

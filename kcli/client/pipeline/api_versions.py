@@ -4,15 +4,10 @@ The messages are those of `kcli_protocol.messages`; a `BrokerConnection` sends t
 """
 
 from collections.abc import Iterable
-from typing import TypeVar
 
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.index import APIS
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
-
-Name = TypeVar("Name")  # a topic's name or its id
-Value = TypeVar("Value")
-
 
 # The oldest and newest versions that this client supports. Kafka has had the oldest since 0.11.
 VERSIONS = {
@@ -84,7 +79,7 @@ def common_version(api: int, low: int, high: int) -> int | None:
     return version if version >= max(oldest, low) else None
 
 
-def group_by_topic(values: Iterable[tuple[tuple[Name, int], Value]]) -> dict[Name, dict[int, Value]]:
+def group_by_topic[Name, Value](values: Iterable[tuple[tuple[Name, int], Value]]) -> dict[Name, dict[int, Value]]:
     """Group per-partition values by topic, as requests need them, sorted by topic and partition."""
     topics: dict[Name, dict[int, Value]] = {}
     for (topic, partition), value in sorted(values, key=_partition_of):
@@ -92,7 +87,7 @@ def group_by_topic(values: Iterable[tuple[tuple[Name, int], Value]]) -> dict[Nam
     return topics
 
 
-def partitions_by_topic(topic_partitions: Iterable[tuple[Name, int]]) -> dict[Name, tuple[int, ...]]:
+def partitions_by_topic[Name](topic_partitions: Iterable[tuple[Name, int]]) -> dict[Name, tuple[int, ...]]:
     """Group partition numbers by topic, sorted by topic and partition."""
     return {
         topic: tuple(partitions)
@@ -100,5 +95,5 @@ def partitions_by_topic(topic_partitions: Iterable[tuple[Name, int]]) -> dict[Na
     }
 
 
-def _partition_of(entry: tuple[tuple[Name, int], Value]) -> tuple[Name, int]:
+def _partition_of[Name, Value](entry: tuple[tuple[Name, int], Value]) -> tuple[Name, int]:
     return entry[0]

@@ -5,7 +5,7 @@ visits none of them. Each queue reports its own changes, so no caller can add a 
 """
 
 from collections.abc import Iterator
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 
 class HasBatches(Protocol):
@@ -15,10 +15,7 @@ class HasBatches(Protocol):
     def has_nothing_to_send(self, now_ms: float, linger_ms: float) -> bool: ...
 
 
-Queue = TypeVar("Queue", bound=HasBatches)
-
-
-class QueueIndex(Generic[Queue]):
+class QueueIndex[Queue: HasBatches]:
     """The queues that have a batch which is not in flight. Only those can send, or have batches that expire."""
 
     def __init__(self) -> None:

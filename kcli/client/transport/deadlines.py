@@ -8,7 +8,7 @@ import math
 import socket
 import time
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from kcli.system.blocking_calls import LONGEST_WAIT_S
 
@@ -16,8 +16,6 @@ PORTION_BYTES = 1 << 20
 # The shortest wait for a response after which a job may fail, or a change may do less. A slow peer is not a dead one.
 SILENCE_LIMIT_MS = 10_000
 SLOWEST_BYTES_PER_S = 1000  # of one connection; a hundred may share a narrow link
-
-Result = TypeVar("Result")
 
 
 class Deadline:
@@ -80,7 +78,7 @@ def receive(connected: socket.socket, size: int, deadline: Deadline) -> bytearra
     return received
 
 
-def call_until(
+def call_until[Result](
     deadline: Deadline, connected: socket.socket, method: Callable[..., Result], *arguments: object
 ) -> Result:
     """Call a blocking method of a socket, so that both the deadline and Ctrl-C end it."""

@@ -11,7 +11,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol
 
 from kcli.errors import Unreachable
 from kcli.system import blocking_calls, networking
@@ -25,12 +25,9 @@ class Closing(Protocol):
     def close(self) -> None: ...
 
 
-Made = TypeVar("Made", bound=Closing)
-Key = TypeVar("Key", bound=Hashable)
-Result = TypeVar("Result")
-
-
-def first_success(attempts: Sequence[Callable[[], Made]], on_silence: Callable[[], None]) -> Made | list[Unreachable]:
+def first_success[Made: Closing](
+    attempts: Sequence[Callable[[], Made]], on_silence: Callable[[], None]
+) -> Made | list[Unreachable]:
     """Race connection attempts, and return the first successful result, or all errors if none succeeds.
 
     The results of attempts that succeed later are closed.
@@ -58,7 +55,7 @@ def first_success(attempts: Sequence[Callable[[], Made]], on_silence: Callable[[
         race.close()
 
 
-class _ResultQueue(Generic[Result]):
+class _ResultQueue[Result]:
     """A minimal blocking queue. Importing the standard library's `queue` takes longer than opening a connection."""
 
     def __init__(self) -> None:
@@ -75,7 +72,7 @@ class _ResultQueue(Generic[Result]):
         return self._items.popleft() if has_item else None
 
 
-class _Race(Generic[Made]):
+class _Race[Made: Closing]:
     """Concurrent attempts whose results are collected as they finish. Results that arrive after `close` are closed."""
 
     def __init__(self) -> None:
@@ -127,7 +124,9 @@ def max_calls() -> int:
     return min(MAX_THREADS, descriptor_limit() // 4)
 
 
-def run_all(calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS) -> dict[Key, Result]:
+def run_all[Key: Hashable, Result](
+    calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS
+) -> dict[Key, Result]:
     """Run calls in parallel, at most `limit` at once, and return their results.
 
     Re-raises only after all have ended, as each may use a connection.
@@ -136,7 +135,9 @@ def run_all(calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS)
     return running.results() if running else {key: call() for key, call in calls.items()}
 
 
-def start_all(calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS) -> RunningCalls[Key, Result] | None:
+def start_all[Key: Hashable, Result](
+    calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREADS
+) -> RunningCalls[Key, Result] | None:
     """Start calls in threads, while the caller does something else. Returns None if no thread could be started."""
     running, threads = RunningCalls(calls), 0
     while threads < min(len(calls), limit, max_calls()) and _start_thread(running.run_remaining):
@@ -144,7 +145,7 @@ def start_all(calls: Mapping[Key, Callable[[], Result]], limit: int = MAX_THREAD
     return running if threads else None
 
 
-class RunningCalls(Generic[Key, Result]):
+class RunningCalls[Key: Hashable, Result]:
     """Calls that run in background threads, and their results."""
 
     def __init__(self, calls: Mapping[Key, Callable[[], Result]]) -> None:

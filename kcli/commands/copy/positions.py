@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from contextlib import suppress
 from itertools import pairwise
 from operator import attrgetter
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
@@ -21,7 +21,6 @@ from kcli.records.ranges.source import RangeSource
 from kcli_protocol.records.batch import Record
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-Entry = TypeVar("Entry")
 Configs = Mapping[str, Mapping[str, str | None]]  # by topic
 Translation = Mapping[int, Position | NoPosition]  # by committed offset
 
@@ -31,7 +30,7 @@ MAX_WINDOW = 100_000
 WINDOW_GROWTH = 10
 
 
-class _BackwardReader(Generic[Entry]):
+class _BackwardReader[Entry]:
     """Reads logs from their ends, and turns each batch into entries. The methods raise Failure."""
 
     def __init__(

@@ -108,4 +108,4 @@ def _combine(windows: Iterable[Window], first: Callable[[int, int], int], last: 
     def combine(left: Interval, right: Interval) -> Interval:
         return Interval(first(left.first, right.first), last(left.last, right.last))
 
-    return reduce(lambda left, right: Window(*map(combine, left, right)), windows)
+    return reduce(lambda left, right: Window(*map(combine, left, right, strict=False)), windows)

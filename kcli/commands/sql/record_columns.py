@@ -153,7 +153,7 @@ def _column(
     if name.endswith("_schema"):
         return [item and item.schema for item in decoded.get(name.removesuffix("_schema"), [None] * len(records))]
     stored = map(attrgetter(name.removesuffix("_bytes")), records)
-    return map(_content, stored, decoded[name]) if name in decoded else stored
+    return map(_content, stored, decoded[name], strict=False) if name in decoded else stored
 
 
 def _content(data: bytes | None, decoded: Decoded | None) -> bytes | None:

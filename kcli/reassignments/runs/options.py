@@ -3,7 +3,6 @@
 import math
 from collections.abc import Callable
 from functools import wraps
-from typing import TypeVar
 
 import click
 
@@ -18,12 +17,10 @@ from kcli.reassignments.runs.apply_options import NO_THROTTLE, ApplyOptions, par
 from kcli.reassignments.runs.decisions.next_batch import BATCH_SIZE, BROKER_TIMEOUT_MS, NEVER, UNDER_REPLICATED
 from kcli.text.quantities import parse_share
 
-Result = TypeVar("Result")
-Number = TypeVar("Number", int, float)
 INTERVAL_MS = 1000
 
 
-def number_callback(
+def number_callback[Number: (int, float)](
     parse: Callable[[str], Number], *, minimum: float, maximum: float = math.inf, expected: str, examples: str
 ) -> Callable[[click.Context, click.Parameter, str | None], Number | None]:
     """The callback of an option whose value is a number in a range. `expected` and `examples` go into its error."""
@@ -99,7 +96,7 @@ OTHER_OPTIONS = (
 )
 
 
-def with_apply_options(function: Callable[..., Result]) -> Callable[..., Result]:
+def with_apply_options[Result](function: Callable[..., Result]) -> Callable[..., Result]:
     """Add PACE_OPTIONS and OTHER_OPTIONS to a command; the function gets them as `apply_options`, an ApplyOptions."""
 
     @wraps(function)
@@ -111,7 +108,7 @@ def with_apply_options(function: Callable[..., Result]) -> Callable[..., Result]
     return with_pace_options(together(*OTHER_OPTIONS)(run))
 
 
-def with_pace_options(function: Callable[..., Result]) -> Callable[..., Result]:
+def with_pace_options[Result](function: Callable[..., Result]) -> Callable[..., Result]:
     """Add PACE_OPTIONS; the function gets them as `apply_options`, an ApplyOptions."""
 
     @wraps(function)

@@ -8,23 +8,22 @@ import heapq
 import math
 from collections import deque
 from collections.abc import Iterable, Sequence
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kcli.records.ranges.offset_range import OffsetRange
 
 GROWTH = 4  # the factor by which a partition's pieces grow
 ROUND_BYTES = 32 << 20  # the total size of the pieces that are read together
 MIN_PIECE_BYTES = 1 << 20
-Item = TypeVar("Item")
 
 
-class Match(NamedTuple, Generic[Item]):
+class Match[Item](NamedTuple):
     offset: int
     time_ms: int
     item: Item
 
 
-class _Partition(Generic[Item]):
+class _Partition[Item]:
     """The progress of a record search in one partition.
 
     unread      the offset range that has not been searched yet
@@ -38,7 +37,7 @@ class _Partition(Generic[Item]):
         self.reached_ms: int | None = None
 
 
-class Merge(Generic[Item]):
+class Merge[Item]:
     """Merges the records that match a search in several partitions into timestamp order.
 
     `limit` is the number of matching records needed, and sizes the first offset ranges to read.

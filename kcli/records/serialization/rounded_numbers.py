@@ -20,7 +20,7 @@ def is_unedited(value: JsonValue, printed: JsonValue) -> bool:
     if isinstance(value, dict) and isinstance(printed, dict):
         return value.keys() == printed.keys() and all(is_unedited(value[name], printed[name]) for name in value)
     if isinstance(value, list) and isinstance(printed, list):
-        return len(value) == len(printed) and all(map(is_unedited, value, printed))
+        return len(value) == len(printed) and all(map(is_unedited, value, printed, strict=False))
     return _is_number(value) and _is_number(printed) and _is_same_number(value, printed)
 
 

@@ -3,25 +3,23 @@
 import asyncio
 import logging
 from collections.abc import Callable
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_server.ports import ProcessJob, WorkerDied, Workers
-
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 MAX_ATTEMPTS = 3  # a job whose process dies this often is probably the cause
 
 
-async def run_in_thread(workers: Workers, queue: str, function: Callable[[], T]) -> T:
+async def run_in_thread[T](workers: Workers, queue: str, function: Callable[[], T]) -> T:
     """Wait for the result of a function that is called in a thread. Raises what it raises: OSError or Rejected."""
     call = _Call(function)
     workers.run_in_thread(call, queue)
     return await call.future
 
 
-class _Call(Generic[T]):
+class _Call[T]:
     def __init__(self, function: Callable[[], T]) -> None:
         self._function = function
         self._error: OSError | Rejected | None = None

@@ -91,7 +91,7 @@ class LoopTurns:
             asyncio.get_running_loop().call_soon(self._renew)
 
 
-async def run_in_steps(steps: Generator[Step, None, T]) -> T:
+async def run_in_steps[T](steps: Generator[Step, None, T]) -> T:
     """Run a generator to its end and return its result, letting the event loop run other tasks at each yield."""
     while True:
         try:

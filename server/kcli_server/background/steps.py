@@ -9,7 +9,6 @@ from typing import Protocol, TypeVar
 
 from kcli_server.ports import Disk, ThreadJob, WorkerDied, Workers
 
-T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
 
 
@@ -34,7 +33,7 @@ class Pending:
 Step = Pending | None
 
 
-def run_to_end(steps: Generator[object, None, T]) -> T:
+def run_to_end[T](steps: Generator[object, None, T]) -> T:
     """Run a generator to its end synchronously, ignoring what it yields, and return its return value."""
     while True:
         try:
@@ -72,7 +71,7 @@ class ReadingJob(Protocol[T_co]):
     def steps(self, disk: Disk) -> Iterator[int | T_co]: ...
 
 
-def wait_for_process(workers: Workers, disk: Disk, job: ReadingJob[T]) -> Generator[Step, None, T]:
+def wait_for_process[T](workers: Workers, disk: Disk, job: ReadingJob[T]) -> Generator[Step, None, T]:
     """Run a job in a process, and wait for its result. If the process dies, run the job again on the loop, in steps.
 
     Raises what the job raises.

@@ -6,7 +6,6 @@ KIP-227 (sessions), KIP-903 (version 15, from which on the layout has no optiona
 """
 
 from struct import Struct
-from typing import Generic, TypeVar
 
 from kcli_protocol.frames import SIZE_BYTES
 from kcli_protocol.messages.fetch import FetchRequest
@@ -19,10 +18,8 @@ _int32, _int64 = Struct(">i"), Struct(">q")
 _head = Struct(">ihhih")  # size, api key, version, correlation id, length of the client id
 _ID_AT = 8
 
-T = TypeVar("T")
 
-
-class FetchRequestPattern(Generic[T]):
+class FetchRequestPattern[T]:
     """The last Fetch request of a connection. `handler` is the handler for its repetitions, if any."""
 
     __slots__ = ("_known", "_size", "_unpack", "handler")

@@ -9,7 +9,6 @@ This works for requests with one partition only, which is what librdkafka sends,
 
 from dataclasses import dataclass
 from struct import Struct
-from typing import Generic, TypeVar
 
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.messages.produce import ProduceRequest
@@ -26,12 +25,11 @@ _int32 = Struct(">i")
 _api = Struct(">hh").pack  # key, version
 _LONGEST_LENGTH = 5
 
-T = TypeVar("T")
 Run = list[tuple[int, int, int]]  # of requests: (correlation id, where the record data begins, where it ends)
 
 
 @dataclass(slots=True)
-class KnownRequest(Generic[T]):
+class KnownRequest[T]:
     """The byte pattern shared by Produce requests that differ only in their records.
 
     `handler` serves the matching requests without decoding them, and may be None.
@@ -43,7 +41,7 @@ class KnownRequest(Generic[T]):
     begins: tuple[int, bytes, int] = (-1, b"", 0)  # cached: frame size, records length, start of the records
 
 
-class ProduceRequestPatterns(Generic[T]):
+class ProduceRequestPatterns[T]:
     """The Produce request patterns that one connection has sent."""
 
     __slots__ = ("_head", "_known")

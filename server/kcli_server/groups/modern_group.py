@@ -9,7 +9,7 @@ Source: KIP-848, KIP-932, KIP-1071.
 
 from collections.abc import Callable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -35,11 +35,10 @@ class Topic(Protocol):
 
 # Returns the topics that exist at the moment, by name.
 Topics = Callable[[], Mapping[str, Topic]]
-M = TypeVar("M")
 R = TypeVar("R", bound=ReconcilingMember[Any])
 
 
-class ModernGroup(Generic[M]):
+class ModernGroup[M]:
     """The base class of consumer, share and streams groups, whose assignments the coordinator computes.
 
     metadata_hash             the hash of the group's topics at the group epoch

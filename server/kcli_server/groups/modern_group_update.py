@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kcli_server.groups.decision_builder import DecisionBuilder
 from kcli_server.groups.modern_group import ReconcilingGroup
@@ -13,10 +13,9 @@ from kcli_server.model.coordinator_records import RecordTypes
 # Member timers: the session timeout, and the rebalance timeout for revoking partitions. Group timer: the next target
 # assignment may be computed.
 SESSION, REBALANCE, ASSIGN = "member session", "member rebalance", "assign"
-M = TypeVar("M", bound=Any)
 
 
-class ModernGroupUpdate(Generic[M]):
+class ModernGroupUpdate[M: Any]:
     """A working copy of a group's state while a request changes it; each change adds a __consumer_offsets record."""
 
     record_types: RecordTypes

@@ -11,13 +11,12 @@ Source: KIP-848, KIP-1071, KIP-1251 (assignment epochs).
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
 from dataclasses import KW_ONLY, field, replace
 from enum import IntEnum
-from typing import Any, Generic, TypeVar
+from typing import Any, TypeVar
 
 from kcli_protocol.values import value_class
 
 # These member epochs have a special meaning in requests.
 LEAVE_EPOCH, STATIC_LEAVE_EPOCH, JOIN_EPOCH = -1, -2, 0
-Item = TypeVar("Item", bound=Hashable)
 
 
 class MemberState(IntEnum):
@@ -29,7 +28,7 @@ class MemberState(IntEnum):
 
 
 @value_class
-class ReconcilingMember(Generic[Item]):
+class ReconcilingMember[Item: Hashable]:
     """A member that moves towards its target assignment. Its items are partitions or tasks.
 
     epoch     the epoch of the target assignment that the member has reached
@@ -52,7 +51,7 @@ M = TypeVar("M", bound=ReconcilingMember[Any])
 
 
 @value_class
-class ReconciliationStep(Generic[Item]):
+class ReconciliationStep[Item: Hashable]:
     """Moves a group member one step toward its target assignment, by revoking or assigning partitions or tasks.
 
     target, epoch  the member's target assignment, and the epoch of that assignment
@@ -94,7 +93,7 @@ class ReconciliationStep(Generic[Item]):
         return _with_assignment(member, self.epoch, state, {**retained, **free}, {})
 
 
-def _with_assignment(
+def _with_assignment[M: ReconcilingMember[Any], Item: Hashable](
     member: M, epoch: int, state: MemberState, assigned: Mapping[Item, int], revoking: Mapping[Item, int]
 ) -> M:
     previous = member.previous_epoch if epoch == member.epoch else member.epoch

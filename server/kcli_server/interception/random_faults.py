@@ -4,7 +4,6 @@ Admin requests are not affected: many tools do not retry them, and a retry can f
 """
 
 from collections.abc import Mapping, Sequence
-from typing import TypeVar
 
 from kcli_server.interception.rules import Effect, draw
 
@@ -13,7 +12,6 @@ MAX_DELAY_MS = 500
 # The time from one change of leaders to the next.
 LEADER_CHANGE_S = 2.0, 6.0
 
-T = TypeVar("T")
 
 _DELAY, _LOST = Effect(delay_ms=MAX_DELAY_MS), Effect(lose_response=True)
 _NOT_LEADER, _NO_COORDINATOR = Effect("NOT_LEADER_OR_FOLLOWER"), Effect("COORDINATOR_NOT_AVAILABLE")
@@ -55,5 +53,5 @@ def seconds_until_leader_change(seed: int, number: int) -> float:
     return shortest + (longest - shortest) * draw(seed, "pause", number)
 
 
-def choose(choices: Sequence[T], seed: int, *occasion: object) -> T:
+def choose[T](choices: Sequence[T], seed: int, *occasion: object) -> T:
     return choices[int(len(choices) * draw(seed, *occasion))]

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from hashlib import blake2b
 from http import HTTPStatus
 from types import GenericAlias
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from kcli_protocol.errors import ErrorCode
 from kcli_server.interception.selector import CLIENT_APIS, Selector
@@ -14,8 +14,6 @@ from kcli_server.interception.true_errors import TRUE_ERRORS
 
 DRAW_BYTES = 6
 MAX_WAIT_MS = 3_600_000
-
-T = TypeVar("T", "Effect", "Rule", Selector, "RulesFile")
 
 
 class Effect(NamedTuple):
@@ -157,7 +155,7 @@ def _parse_rule(data: Mapping[str, Any]) -> Rule:
     return rule
 
 
-def _checked(value: T) -> T:
+def _checked[T: ("Effect", "Rule", Selector, "RulesFile")](value: T) -> T:
     """Raise ValueError if a field, other than a tuple of values, has another type than declared, or is negative."""
     for name, declared in type(value).__annotations__.items():
         field = getattr(value, name)

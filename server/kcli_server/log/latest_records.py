@@ -99,9 +99,9 @@ class LatestRecords:
 
     def _updated(self, keys: Sequence[Any], marks: bytearray) -> bytes:
         if not all(keys):
-            marks = bytearray(map(mul, _has_key(keys), marks))
+            marks = bytearray(map(mul, _has_key(keys), marks, strict=False))
             keys = [key or b"" for key in keys]
-        return bytes(map(mul, self._table.lacks(keys), marks))
+        return bytes(map(mul, self._table.lacks(keys), marks, strict=False))
 
     def _put_waiting(self) -> None:
         keys: list[Any] = self._waiting

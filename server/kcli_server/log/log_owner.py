@@ -1,14 +1,13 @@
 """The owner of a log, to which the log reports that its disk failed."""
 
 from collections.abc import Callable
-from typing import Generic, Protocol, TypeVar
+from typing import Protocol, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.values import value_class
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.ports import SYNCS, ThreadJob
 
-K = TypeVar("K")
 L = TypeVar("L", contravariant=True)
 
 
@@ -55,7 +54,7 @@ class LogOwner(Protocol[L]):
 
 
 @value_class
-class LogContext(Generic[K]):
+class LogContext[K]:
     """What the logs of a directory share.
 
     `jitter(n)` returns a random number in [0, n), for segment.jitter.ms.

@@ -6,7 +6,7 @@ Source: KIP-74 (at least one batch), KIP-98 (aborted transactions).
 """
 
 from struct import Struct
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kcli_protocol.buffers import Buffer, Piece
 from kcli_protocol.records import batch, body, compression, fast_reader, record_validation
@@ -18,7 +18,6 @@ from kcli_server.log.log_segments import LogSegments
 from kcli_server.log.txn_index import AbortedTxn
 from kcli_server.log.uncached_reads import UncachedPart
 
-Data = TypeVar("Data", bound=Piece, covariant=True)
 REMEMBERED_ENDS = 64  # the most read positions remembered for one log
 READ_AT_ONCE_BYTES = 4 * 1024  # up to this many bytes are cheaper to read now than when they are sent
 SEARCHED_BYTES = 1024 * 1024  # the assumed read size of a lookup by timestamp: one batch, whose size is not known yet
@@ -27,7 +26,7 @@ _unpack_delta = Struct(">i").unpack_from
 _DELTA_AT = 23
 
 
-class LogSlice(NamedTuple, Generic[Data]):
+class LogSlice[Data: Piece](NamedTuple):
     """Whole batches, which begin at `position` in the file of the segment with the base offset `segment`."""
 
     data: Data

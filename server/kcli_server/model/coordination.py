@@ -7,11 +7,10 @@ at once, and a failover loses it. It must stay valid if the records of the decis
 """
 
 from collections.abc import Hashable, Iterable, Iterator
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from kcli_protocol.values import value_class
 
-R_co = TypeVar("R_co", covariant=True)
 RECORD_OVERHEAD_BYTES = 16  # at most, besides the key and the value
 
 
@@ -88,7 +87,7 @@ class Cancel:
 
 
 @value_class
-class Decision(Generic[R_co]):
+class Decision[R_co]:
     """What a coordinator has decided about a request.
 
     records    appended as one batch, all or none

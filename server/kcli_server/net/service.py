@@ -18,12 +18,10 @@ If a service raises Disconnect, its connection is closed, with one line in the l
 from asyncio import Future
 from collections.abc import Awaitable, Callable
 from dataclasses import field
-from typing import Generic, TypeVar
 
 from kcli_protocol.buffers import Piece
 from kcli_protocol.values import value_class
 
-T = TypeVar("T")
 Bytes = list[Piece]
 
 
@@ -38,7 +36,7 @@ class Disconnect(Exception):
         self.last = last
 
 
-class AfterWrite(Generic[T]):
+class AfterWrite[T]:
     """A deferred response: `settle` returns its value, once the buffered records have been written to the log.
 
     This is not an ABC, because ABCs make `isinstance` slow.

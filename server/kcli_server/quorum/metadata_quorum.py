@@ -16,7 +16,7 @@ from collections import deque
 from collections.abc import Callable, Generator, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -43,7 +43,6 @@ from kcli_server.raft.rpc import OffsetAndEpoch
 from kcli_server.raft.voters import VoterSet
 
 logger = logging.getLogger(__name__)
-T = TypeVar("T")
 
 QUORUM_STATE = "quorum-state"
 READ_BYTES = 1 << 20
@@ -110,7 +109,7 @@ class MetadataQuorum:
         self._clock = clock
         self._node = node
         self._committed = self._applied = loader.image.offset + 1  # the offset of the next record to apply
-        self._applying: Generator[None, None, None] | None = None  # in steps, up to what is committed
+        self._applying: Generator[None] | None = None  # in steps, up to what is committed
         self._leadership_offset: int | None = None  # lead once this offset is applied
         self._pending_appends: deque[tuple[int, asyncio.Future[None]]] = deque()  # (last offset, done) of appends
         self._events: deque[events.Event] = deque()
@@ -382,7 +381,7 @@ class MetadataQuorum:
         self._step(events.SnapshotLoaded(OffsetAndEpoch(id_.end_offset, RaftEpoch(id_.epoch))))
         self._loaded = None
 
-    def _wait_until_applied(self) -> Generator[None, None, None]:
+    def _wait_until_applied(self) -> Generator[None]:
         """Yield until all committed records are applied. No more records are applied once a snapshot is loaded."""
         while self._applying is not None:
             yield
@@ -432,7 +431,7 @@ class MetadataQuorum:
         else:
             asyncio.get_running_loop().call_soon(self._process_events, self._apply_next)
 
-    def _apply(self) -> Generator[None, None, None]:
+    def _apply(self) -> Generator[None]:
         """Replay and publish what is committed, and complete the appends that wait for it."""
         turn_end = self._applied + TURN_RECORDS
         while self._applied < self._committed:
@@ -494,7 +493,7 @@ class MetadataQuorum:
         finally:
             self._writing = None
 
-    def _apply_batch(self, data: Buffer, at: int, head: batch.Header) -> Generator[None, None, None]:
+    def _apply_batch(self, data: Buffer, at: int, head: batch.Header) -> Generator[None]:
         epoch = head.partition_leader_epoch
         if head.is_control:
             self._read_controls(data, at, epoch)

@@ -5,7 +5,7 @@ Source: as for request_messages.
 """
 
 from collections.abc import Callable
-from typing import Any, TypeVar
+from typing import Any
 
 from kcli_protocol.buffers import Buffer
 from kcli_protocol.errors import ErrorCode, Rejected, known_error
@@ -27,7 +27,6 @@ from kcli_server.raft.rpc import FetchedBatch, OffsetAndEpoch
 from kcli_server.raft.voters import RaftPeer
 
 KRAFT_VERSION = "kraft.version"
-T = TypeVar("T")
 
 
 def to_message(request: Any, response: rpc.Response, records: Buffer = b"", size: int = 0) -> Any:
@@ -210,7 +209,7 @@ def _id(leader_id: NodeId | None) -> int:
     return NO_LEADER if leader_id is None else leader_id
 
 
-def _nodes(make: Callable[[int, str, int], T], leader: RaftPeer | None) -> list[T]:
+def _nodes[T](make: Callable[[int, str, int], T], leader: RaftPeer | None) -> list[T]:
     return [] if leader is None else [make(*leader)]
 
 

@@ -8,7 +8,6 @@ import asyncio
 import logging
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext
-from typing import TypeVar
 
 import orjson
 
@@ -25,8 +24,6 @@ from kcli_server.schema_registry.core.routes import IMMUTABLE_READS, find_route
 from kcli_server.schema_registry.examiner import Examiner
 from kcli_server.schema_registry.formats.examinations import Examination, Finding
 from kcli_server.schema_registry.schemas_topic import TOPIC, SchemasTopic, UnusableTopic
-
-T = TypeVar("T")
 
 logger = logging.getLogger(__name__)
 
@@ -163,7 +160,7 @@ class SchemaRegistry:
         return await _with_retries(attempt, lock=self._writing)
 
 
-async def _with_retries(
+async def _with_retries[T](
     step: Callable[[], Awaitable[T]], timeout_s: float = TOPIC_TIMEOUT_S, lock: asyncio.Lock | None = None
 ) -> T:
     """Retry an operation on `_schemas` until it succeeds or times out, holding `lock` throughout.

@@ -12,7 +12,7 @@ Source: KIP-932; KIP-1226 (delivery complete count).
 
 from collections.abc import Callable, Collection, Hashable, Iterable
 from dataclasses import dataclass, replace
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -23,8 +23,6 @@ from kcli_server.shares.state_batches import StateBatch, combine_batches
 
 UPKEEP = "upkeep"
 NONE_YET = -1  # instead of a start offset, an epoch, or a count
-R = TypeVar("R")
-T = TypeVar("T")
 
 
 @value_class
@@ -282,7 +280,9 @@ def _apply_update(state: SnapshotValue, update: UpdateValue) -> SnapshotValue:
     )
 
 
-def _decide_each(requests: Iterable[T], decide: Callable[[T], tuple[Entry | None, R]]) -> Decision[list[R | Rejected]]:
+def _decide_each[T, R](
+    requests: Iterable[T], decide: Callable[[T], tuple[Entry | None, R]]
+) -> Decision[list[R | Rejected]]:
     """Call `decide` for each request, and collect the records to append and each request's result or error."""
     records, results = [], list[R | Rejected]()
     for request in requests:

@@ -47,7 +47,7 @@ def compare(programs: Sequence[Program]) -> list[Difference | None]:
         with tempfile.TemporaryDirectory() as directory, ThreadPoolExecutor() as threads:
             kafka = threads.submit(play_all, KafkaBroker, Path(directory, "kafka"), run)
             kcli = threads.submit(play_all, Broker, Path(directory, "kcli"), run)
-            differences += map(_first_difference, run, kafka.result(), kcli.result())
+            differences += map(_first_difference, run, kafka.result(), kcli.result(), strict=False)
     return differences
 
 

@@ -86,7 +86,7 @@ class Player:
         self._producers: dict[str, Producer] = {}
         self._producer_names: dict[int, str] = {}
 
-    def play(self, program: Sequence[str]) -> Generator[str, Any, None]:
+    def play(self, program: Sequence[str]) -> Generator[str, Any]:
         """Run the program and fill `results`.
 
         The generator yields what each step waits for, and receives the records that a client read.

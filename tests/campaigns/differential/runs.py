@@ -52,7 +52,7 @@ def play_all(broker_kind: type[Node], directory: Path, programs: Sequence[Sequen
     return [player.results for player in players]
 
 
-def _resume(play: Generator[str, Any, None], value: Any) -> str | None:
+def _resume(play: Generator[str, Any], value: Any) -> str | None:
     with suppress(StopIteration):
         return play.send(value)
     return None

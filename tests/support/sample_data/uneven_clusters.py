@@ -100,7 +100,7 @@ class Balance(NamedTuple):
         """The measures that are worse than those of `goal`."""
 
         def is_worse(value, limit) -> bool:
-            return any(map(is_worse, value, limit)) if isinstance(value, tuple) else value > limit
+            return any(map(is_worse, value, limit, strict=False)) if isinstance(value, tuple) else value > limit
 
         return {
             name: value for name, value, limit in zip(self._fields, self, goal, strict=True) if is_worse(value, limit)

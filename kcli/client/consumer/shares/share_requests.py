@@ -4,7 +4,6 @@ Source: KIP-932, KIP-1206 (acquire mode), KIP-1222 (renewal).
 """
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import TypeVar
 
 from kcli.client.consumer.shares.acquired_records import Acknowledgement, TopicIdPartition
 from kcli.client.consumer.shares.share_configs import ShareConfig
@@ -16,7 +15,6 @@ from kcli_protocol.messages.share_acknowledge import ShareAcknowledgeRequest, Sh
 from kcli_protocol.messages.share_fetch import ShareFetchRequest
 from kcli_protocol.messages.share_group_heartbeat import ShareGroupHeartbeatResponse
 
-Batch = TypeVar("Batch")
 RENEWAL_VERSION = 2  # the version of ShareFetch and ShareAcknowledge that supports renewal
 
 
@@ -75,7 +73,7 @@ def acknowledge_request(config: ShareConfig, member_id: str, request: ShareAckno
     return ShareAcknowledgeRequest(config.group, member_id, request.epoch, request.renewal, topics)
 
 
-def _encode_acknowledgements(
+def _encode_acknowledgements[Batch](
     make: Callable[[int, int, tuple[int]], Batch], acknowledgements: Iterable[Acknowledgement]
 ) -> list[Batch]:
     """Build acknowledgement batches, each with a single acknowledgement type for its whole offset range."""

@@ -3,17 +3,15 @@
 import threading
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TypeVar
 
 from kcli.client.transport import parallel
 from kcli.command_line.progress import ProgressLine
 from kcli.errors import Failure, few_of
 
 MAX_SESSIONS = 32  # each is a process of ssh
-Result = TypeVar("Result")
 
 
-def on_each_host(
+def on_each_host[Result](
     hosts: Sequence[str], work: Callable[[str], Result], activity: str | None = None
 ) -> dict[str, Result | Failure]:
     """Run `work` for all hosts in parallel, and return each host's result or Failure, in the order of `hosts`.
@@ -49,7 +47,7 @@ def on_each_host(
     return {host: results[host] for host in hosts}
 
 
-def split_failures(results: Mapping[str, Result | Failure]) -> tuple[dict[str, Result], dict[str, Failure]]:
+def split_failures[Result](results: Mapping[str, Result | Failure]) -> tuple[dict[str, Result], dict[str, Failure]]:
     """The successful results, and the failures."""
     return (
         {host: result for host, result in results.items() if not isinstance(result, Failure)},

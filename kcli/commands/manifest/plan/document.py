@@ -3,7 +3,6 @@
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import TypeAlias
 
 from kcli.manifests import kinds
 from kcli.manifests.kinds import KINDS
@@ -25,7 +24,7 @@ from kcli.manifests.notation import acl_sentences, values
 from kcli.manifests.plan.layers import escape
 from kcli_security.scram import MIN_ITERATIONS
 
-Value: TypeAlias = "str | int | float | bool | Sequence[Value] | Mapping[str, Value] | None"
+type Value = "str | int | float | bool | Sequence[Value] | Mapping[str, Value] | None"
 Document = dict[str, Value]
 PLAIN_INTEGER = re.compile("0|-?[1-9][0-9]*")
 

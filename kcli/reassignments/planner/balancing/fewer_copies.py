@@ -92,8 +92,8 @@ class _CountBounds:
         shortage = max(0, *(low - count for count, low in zip(counts.counts, lows, strict=True)))
         self._counts = [*counts.counts]
         if is_strict:
-            self._lows = [*map(min, lows, counts.counts)]
-            self._highs = [*map(max, highs, counts.counts)]
+            self._lows = [*map(min, lows, counts.counts, strict=False)]
+            self._highs = [*map(max, highs, counts.counts, strict=False)]
         else:
             self._lows = [low - shortage for low in lows]
             self._highs = [high + surplus for high in highs]

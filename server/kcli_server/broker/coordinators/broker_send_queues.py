@@ -3,16 +3,13 @@
 import asyncio
 import logging
 from collections.abc import Awaitable, Callable, Collection
-from typing import Generic, TypeVar
 
 from kcli_protocol.ids import NodeId
 
 logger = logging.getLogger(__name__)
 
-Item = TypeVar("Item")
 
-
-class BrokerSendQueues(Generic[Item]):
+class BrokerSendQueues[Item]:
     def __init__(self, send: Callable[[NodeId, Collection[Item]], Awaitable[None]]) -> None:
         """Create empty queues. `send` is called to send a broker's queued items, and must handle its own errors."""
         self._send = send

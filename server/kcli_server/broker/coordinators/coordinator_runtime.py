@@ -7,7 +7,7 @@ broker reports each change of a partition's role.
 import logging
 from collections import Counter
 from collections.abc import Callable, Iterator
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.hashing import partition_for
@@ -24,14 +24,13 @@ __all__ = ["CoordinatorConfig", "CoordinatorRuntime", "CoordinatorShard", "Shard
 
 logger = logging.getLogger(__name__)
 
-C = TypeVar("C", bound=Core)
 PARTITIONS_ADDED = (
     "%s now has %d partitions. This broker uses %d until it restarts; after that, most groups or transactional ids "
     "map to partitions that do not have their state"
 )
 
 
-class CoordinatorRuntime(Generic[C]):
+class CoordinatorRuntime[C: Core]:
     """Manages a coordinator's shards: one for each partition of its internal topic that this broker leads."""
 
     def __init__(

@@ -23,7 +23,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from contextlib import suppress
 from enum import Enum
-from typing import Any, Generic, TypeVar
+from typing import Any, TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, build, control
@@ -42,7 +42,6 @@ from kcli_server.ports import Clock
 
 logger = logging.getLogger(__name__)
 
-C = TypeVar("C", bound=Core)
 R = TypeVar("R")
 Append = Callable[..., Appended | ExamineBatch]  # Partition.append, or Partition.stage
 
@@ -90,7 +89,7 @@ class ShardState(Enum):
     CLOSED = "closed"
 
 
-class CoordinatorShard(Generic[C]):
+class CoordinatorShard[C: Core]:
     """The state of a coordinator for one partition of its topic, and the writes to that partition.
 
     core   the coordinator's state machine; used only by decisions and by replay
@@ -485,7 +484,7 @@ class CoordinatorShard(Generic[C]):
                 future.set_exception(Rejected(ErrorCode.NOT_COORDINATOR))
 
 
-class StagedDecision(AfterWrite[R | Awaitable[R]], Generic[C, R]):
+class StagedDecision[C: Core, R](AfterWrite[R | Awaitable[R]]):
     """A coordinator's pending response (or error), which is delivered once its records are written and replicated."""
 
     __slots__ = ("response", "shard")

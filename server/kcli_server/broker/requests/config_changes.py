@@ -7,7 +7,7 @@ Source: KIP-226, KIP-412 (loggers), KIP-590 (what is forwarded), KIP-1066 (cordo
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.values import value_class
@@ -26,11 +26,10 @@ from kcli_server.request_context import RequestContext
 FORWARDED_AT_ONCE = 500
 # The error code and the message for one resource.
 ResourceResult = tuple[int, str | None]
-ResourceResponse = TypeVar("ResourceResponse")
 
 
 @value_class
-class AlterApi(Generic[ResourceResponse]):
+class AlterApi[ResourceResponse]:
     """What differs between AlterConfigs and IncrementalAlterConfigs.
 
     changes_of      says what a resource of the request changes, or raises Rejected
@@ -46,7 +45,7 @@ class AlterApi(Generic[ResourceResponse]):
     sets_loggers: bool
 
 
-async def alter(
+async def alter[ResourceResponse](
     broker: Broker, ctx: RequestContext, api: AlterApi[ResourceResponse], request: Any
 ) -> list[ResourceResponse]:
     """Handle AlterConfigs or IncrementalAlterConfigs, and return the response for each resource of the request.
@@ -87,7 +86,7 @@ async def alter(
     return [api.build_response(*results.get(key, missing), *key) for key in keys]
 
 
-async def _forward_to_controller(
+async def _forward_to_controller[ResourceResponse](
     broker: Broker, ctx: RequestContext, api: AlterApi[ResourceResponse], request: Any
 ) -> Any:
     if not ctx.controller:
@@ -101,7 +100,7 @@ async def _forward_to_controller(
     )
 
 
-def _check_broker_resource(
+def _check_broker_resource[ResourceResponse](
     broker: Broker, ctx: RequestContext, api: AlterApi[ResourceResponse], resource: Any
 ) -> Changes:
     """Validate a broker config change on the node that received it from a client, and return the changes for this node.

@@ -12,7 +12,6 @@ directories); the error messages are Kafka's.
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from enum import IntEnum
-from typing import TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.messages import alter_configs, incremental_alter_configs
@@ -78,10 +77,7 @@ def replace_configs(
     return ControllerResult(() if request.validate_only else records, response)
 
 
-Resource = TypeVar("Resource", alter_configs.AlterConfigsResource, incremental_alter_configs.AlterConfigsResource)
-
-
-def _alter_resources(
+def _alter_resources[Resource: (alter_configs.AlterConfigsResource, incremental_alter_configs.AlterConfigsResource)](
     image: Image, static: StaticConfigs, resources: Sequence[Resource], changes_of: Callable[[Resource], Changes]
 ) -> tuple[tuple[Record, ...], list[tuple[int, str | None]]]:
     """Validate config changes; return their metadata records, and each resource's (error code, message)."""

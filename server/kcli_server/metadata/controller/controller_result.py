@@ -5,7 +5,6 @@ metadata log, the response is sent when they are committed there, and the image 
 """
 
 from collections.abc import Callable
-from typing import Generic, TypeVar
 
 from kcli_protocol.values import value_class
 from kcli_server.metadata.metadata_records import Record
@@ -14,11 +13,9 @@ MAX_RECORDS_PER_REQUEST = 10_000
 
 ChargeQuota = Callable[[int], None]  # for the partitions that a client creates or deletes; raises Rejected
 
-R_co = TypeVar("R_co", covariant=True)
-
 
 @value_class
-class ControllerResult(Generic[R_co]):
+class ControllerResult[R_co]:
     """A controller decision: a response, and metadata records that are appended atomically as one batch."""
 
     records: tuple[Record, ...]

@@ -123,7 +123,7 @@ def _shuffle_racks(racks: _Racks, random_below: RandomBelow) -> _Racks:
     return shuffle(tuple(_Rack(shuffle(rack.unfenced), shuffle(rack.fenced)) for rack in racks))
 
 
-def _rotate(items: tuple[T, ...], count: int) -> tuple[T, ...]:
+def _rotate[T](items: tuple[T, ...], count: int) -> tuple[T, ...]:
     start = count % len(items) if items else 0
     return items[start:] + items[:start]
 

@@ -103,7 +103,7 @@ def measure_consumer(consumer, worker):
 @stalls
 def test_the_histograms_of_consumers_have_each_record_once(stall_ms):
     healthy, stalled = StallingConsumer(NO_STALL), StallingConsumer(stall_ms)
-    run = ConsumerResult.merged([*map(measure_consumer, (healthy, stalled), new_workers(2))], None).run
+    run = ConsumerResult.merged([*map(measure_consumer, (healthy, stalled), new_workers(2), strict=False)], None).run
     deliveries = healthy.deliveries + stalled.deliveries
     assert run.total.records == run.total.latencies.records == len(deliveries)
     for stats, since_ms in ((run.total, 0), (run.steady, WARMUP_MS)):

@@ -1,7 +1,6 @@
 """Builders of Raft nodes for tests: a node with some voters, started, and brought to the state where a test begins."""
 
 from collections.abc import Iterable
-from typing import TypeVar
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode
@@ -18,7 +17,6 @@ from kcli_server.raft.voters import Endpoint, RaftPeer, ReplicaKey, Voter, Voter
 CONFIGS = RaftConfig()
 ELECTION_MS, FETCH_MS = CONFIGS.election_timeout_ms, CONFIGS.fetch_timeout_ms
 NONE = ErrorCode.NONE
-T = TypeVar("T")
 
 
 def key(node: int) -> ReplicaKey:
@@ -95,11 +93,11 @@ def response_to(quorum: RaftNode, request: Request, now_ms: int) -> Response:
     return respond.response
 
 
-def sent(effects: Iterable[Effect], kind: type[T]) -> list[T]:
+def sent[T](effects: Iterable[Effect], kind: type[T]) -> list[T]:
     return [effect.request for effect in effects if isinstance(effect, Send) and isinstance(effect.request, kind)]
 
 
-def of(effects: Iterable[Effect], kind: type[T]) -> list[T]:
+def of[T](effects: Iterable[Effect], kind: type[T]) -> list[T]:
     return [effect for effect in effects if isinstance(effect, kind)]
 
 
