@@ -9,7 +9,7 @@ from typing import Any, Protocol
 
 import click
 
-from kcli.changes.journal import UNDO, ChangeEntry, Entry, EntryType, Journal, entry_data
+from kcli.changes.journal import UNDO, ChangeEntry, Entry, Journal, entry_data
 from kcli.changes.outcomes import DONE, REJECTED, UNKNOWN
 from kcli.command_line import conventions, options, suggestions
 from kcli.errors import Failure
@@ -48,7 +48,7 @@ def undo_parameters(list_ids: Callable[[], Iterable[str]]) -> options.Decorator:
     return options.together(entry_argument, options.dry_run, options.yes)
 
 
-def undo_command(
+def undo_command[EntryType: Entry](
     journal: Journal[EntryType], *, more_examples: str = "", cls: type[options.Tool] = options.Tool
 ) -> Callable[[options.Body], click.Command]:
     """Return a decorator that makes a function the `undo` command of the journal's tool, with `undo_parameters`."""
@@ -73,7 +73,7 @@ class HistoryCommand(options.Tool):
         self.summary_of = summary_of
 
 
-def history_command(
+def history_command[EntryType: Entry](
     journal: Journal[EntryType],
     help_text: str,
     line_of: Callable[[EntryType], str],
@@ -169,13 +169,13 @@ def last_is_undone(newest_first: Iterable[Entry]) -> bool:
     return undos % 2 == 1
 
 
-def last_in_effect(newest_first: Iterable[EntryType]) -> EntryType | None:
+def last_in_effect[EntryType: Entry](newest_first: Iterable[EntryType]) -> EntryType | None:
     """Return the newest journal entry that is not an undo and has not been undone, or None."""
     undone = UndoneEntries()
     return next((entry for entry in newest_first if undone.undo_of(entry) is None and entry.what != UNDO), None)
 
 
-def change_to_undo(
+def change_to_undo[EntryType: Entry](
     journal: Journal[EntryType], entry: str | None, cluster_id: str | None, line_of: Callable[[EntryType], str]
 ) -> EntryType | None:
     """Return the change with the id `entry`, or else the last change; None, with a message, if that is already undone.
@@ -197,7 +197,7 @@ def change_to_undo(
     return change
 
 
-def settle_undo(journal: Journal[EntryType], entry: EntryType) -> None:
+def settle_undo[EntryType: Entry](journal: Journal[EntryType], entry: EntryType) -> None:
     """Mark an interrupted undo of the journal entry `entry` as done.
 
     Call this when the cluster turns out to have the values that the undo was restoring.

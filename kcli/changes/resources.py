@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Collection, Hashable, Iterable, Mapping
 from contextlib import AbstractContextManager
-from typing import ClassVar, TypeVar
+from typing import ClassVar
 
 from kcli import guard
 from kcli.changes import outcomes
@@ -16,9 +16,7 @@ from kcli.client.model.results import recreation_error
 from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 
-Key = TypeVar("Key", bound=Hashable)
-Value = TypeVar("Value")
-Errors = Mapping[Key, BrokerError | None]
+type Errors[Key: Hashable] = Mapping[Key, BrokerError | None]
 TopicIds = Mapping[str, str]
 
 
@@ -114,7 +112,7 @@ class Resources[Key: Hashable, Value](ABC):
         return sorted({topic for key in keys if (topic := self.topic(key)) is not None})
 
 
-class ClusterResources(Resources[Key, Value]):
+class ClusterResources[Key: Hashable, Value](Resources[Key, Value]):
     """Resources that are read and changed by requests of Kafka's protocol."""
 
     def __init__(self, admin: Admin, connection: Connection | None = None) -> None:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 
 from kcli.changes.execution import Change
 from kcli.changes.journal import ChangeEntry, Document, Journal, read_entry
-from kcli.changes.resources import ClusterResources, Errors, TopicIds, Value
+from kcli.changes.resources import ClusterResources, Errors, TopicIds
 from kcli.client.admin import Admin
 from kcli.client.model import ZERO_ID, TopicPartition
 from kcli.client.model.groups import CommittedOffset
@@ -52,7 +52,7 @@ def send_by_group[Item](
     )
 
 
-class GroupOffsets(ClusterResources[GroupPartition, Value]):
+class GroupOffsets[Value](ClusterResources[GroupPartition, Value]):
     """Base class for the offsets of any type of group.
 
     Acknowledged changes are immediately visible at the coordinator.

@@ -1,16 +1,15 @@
 """A cluster's metadata as a tree of directories with values as leaves."""
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import TypeVar, Union
+from typing import Union
 
 Node = Union[str, float, "MetadataDirectory"]
-T = TypeVar("T")
 
 
 class MetadataDirectory(Mapping[str, Node]):
     """A directory that creates its nodes on access, because most nodes of a large cluster are never read."""
 
-    def __init__(self, items: Mapping[str, T], create_node: Callable[[T], Node]) -> None:
+    def __init__[T](self, items: Mapping[str, T], create_node: Callable[[T], Node]) -> None:
         self._items: Mapping[str, T] = items
         self._create_node: Callable[[T], Node] = create_node
 

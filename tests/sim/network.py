@@ -16,12 +16,10 @@ import contextvars
 import errno
 from collections.abc import Callable
 from random import Random
-from typing import TypeVar
 
 from tests.sim.story import no_trace
 from tests.sim.transport import MemoryTransport, os_error
 
-P = TypeVar("P", bound=asyncio.BaseProtocol)
 HERE = {"", "0.0.0.0", "::", "localhost", "127.0.0.1", "::1"}
 SYN_RETRY_S = (1, 2, 4, 8, 16, 32)
 FIRST_EPHEMERAL_PORT = 32_768
@@ -131,7 +129,7 @@ class Host:
     def machine(self) -> str:
         return self.name
 
-    async def dial(self, make: Callable[[], P], host: str, port: int, tls: object = None) -> P:
+    async def dial[P: asyncio.BaseProtocol](self, make: Callable[[], P], host: str, port: int, tls: object = None) -> P:
         target = self.name if host in HERE else host
         await self._syn(target)
         listener = self._net.listening.get((target, port))

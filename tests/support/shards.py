@@ -2,9 +2,8 @@
 
 import argparse
 from collections.abc import Callable, Hashable, Iterable
-from typing import NamedTuple, Self, TypeVar
+from typing import NamedTuple, Self
 
-Case = TypeVar("Case")
 HELP = "run only the Ith of N shares"
 
 
@@ -19,7 +18,7 @@ class Shard(NamedTuple):
             raise argparse.ArgumentTypeError(f"expected I/N with I from 1 to N, such as 2/3, but got '{text}'")
         return cls(int(number), int(total))
 
-    def select(self, cases: Iterable[Case], group: Callable[[Case], Hashable] | None = None) -> list[Case]:
+    def select[Case](self, cases: Iterable[Case], group: Callable[[Case], Hashable] | None = None) -> list[Case]:
         """Deal the cases to the shards in turn, and return those of this one. The cases of a group stay together."""
         positions: dict[Hashable, int] = {}
         return [

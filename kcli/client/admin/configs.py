@@ -5,7 +5,7 @@ from typing import Any
 
 from kcli.client.admin import response_values
 from kcli.client.admin.broker_connections import ANY
-from kcli.client.admin.retries import ELECTION_S, RequestKeys, Result, chunks
+from kcli.client.admin.retries import ELECTION_S, RequestKeys, chunks
 from kcli.client.admin.routing import CONTROLLER_ERRORS, MAX_CHANGES, Routing
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource, Synonym
 from kcli.errors import BrokerError, error_message
@@ -118,7 +118,7 @@ def list_config_resources(kafka: Routing, kind: str) -> tuple[str, ...]:
     return tuple(sorted(resource.resource_name for resource in response.config_resources))
 
 
-def _at_owners(
+def _at_owners[Result](
     kafka: Routing,
     resources: Collection[ConfigResource],
     send: RequestKeys[ConfigResource, Result],

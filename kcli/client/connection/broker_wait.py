@@ -4,12 +4,10 @@ import math
 import socket
 import time
 from collections.abc import Callable
-from typing import TypeVar
 
 from kcli.errors import Unreachable, causes
 from kcli.printing import print_message
 
-Opened = TypeVar("Opened")
 RETRY_S = 0.25
 NOTICE_AFTER_S = 3.0
 # An attempt may take this long even if less time is left: TLS and SASL need it on a busy machine.
@@ -39,7 +37,7 @@ class BrokerWait:
         self._is_announced = False
         self.is_over = False
 
-    def until_connected(self, connect: Callable[[float], Opened]) -> Opened:
+    def until_connected[Opened](self, connect: Callable[[float], Opened]) -> Opened:
         """Retry `connect`, passing it a timeout in seconds, until it succeeds.
 
         At the deadline, raises its last Unreachable.

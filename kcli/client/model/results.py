@@ -1,12 +1,10 @@
 """The results of a call about several brokers or groups, each of which can fail alone."""
 
 from collections.abc import Mapping
-from typing import TypeVar
 
 from kcli.errors import BrokerError, Failure, Unreachable
 
-Value = TypeVar("Value")
-ByBroker = Mapping[int, Value | BrokerError | Unreachable]  # sorted by broker id
+type ByBroker[Value] = Mapping[int, Value | BrokerError | Unreachable]  # sorted by broker id
 
 
 def require[Value](result: Value | BrokerError | Unreachable) -> Value:

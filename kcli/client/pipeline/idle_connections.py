@@ -4,7 +4,7 @@ A firewall could drop such a connection silently, and the next request would wai
 """
 
 from collections.abc import Hashable, Iterable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 MIN_IDLE_MS = 1_000.0  # with less, a connection could be closed before its first request
 CHECKS_PER_LIMIT = 10  # checks during the time that a connection may be idle
@@ -20,9 +20,6 @@ class TrackedConnection(Hashable, Protocol):
         """How many requests wait for their responses."""
 
 
-L = TypeVar("L", bound=TrackedConnection)
-
-
 class IdleConnections:
     """Detects connections that have been unused for `limit_ms`. A negative limit disables the check."""
 
@@ -32,7 +29,7 @@ class IdleConnections:
         self._last_requests: dict[TrackedConnection, tuple[int, float]] = {}
         self.next_ms = now + self._limit_ms / CHECKS_PER_LIMIT  # when to check again
 
-    def idle(self, connections: Iterable[L], now: float) -> list[L]:
+    def idle[L: TrackedConnection](self, connections: Iterable[L], now: float) -> list[L]:
         """Return the open connections that have been idle for too long."""
         if now < self.next_ms:
             return []

@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, nullcontext
 from functools import partial
 from typing import NamedTuple
 
-from kcli.changes.resources import Errors, Resources, Value
+from kcli.changes.resources import Errors, Resources
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.commands.schemas import arguments, plan
 from kcli.errors import ClusterChanged, ConfigurationError, Failure
@@ -39,7 +39,7 @@ def pinned(registry: RegistryClient) -> Callable[[], None]:
     return check
 
 
-class _OfRegistry(Resources[str, Value]):
+class _OfRegistry[Value](Resources[str, Value]):
     """Base class for schema registry resources, which are keyed by subject."""
 
     def __init__(self, registry: RegistryClient) -> None:

@@ -3,7 +3,6 @@
 import time
 from collections.abc import Callable, Sequence
 from functools import partial
-from typing import TypeVar
 
 from kcli.client.model.groups import GroupLag
 from kcli.groups.render.lag import Window
@@ -27,7 +26,6 @@ HELP = {
     RECORDS: "/ search  Enter open  l live  m more",
 }
 FIXED_LINES = {BROKERS: 1, TOPICS: 1, GROUPS: 1, RECORDS: 2}  # the number of heading lines, which do not scroll
-Item = TypeVar("Item")
 
 
 class Screen:
@@ -131,7 +129,7 @@ class Screen:
     def _cluster(self) -> MonitoredCluster:
         return self._original_cluster.with_working_address(self._poll_loop.doctor_loop.snapshot)
 
-    def _chosen(self, rows: Sequence[Item]) -> Item | None:
+    def _chosen[Item](self, rows: Sequence[Item]) -> Item | None:
         return rows[min(self._position, len(rows) - 1)] if rows else None
 
     def _open(self, lines: Callable[[], list[str]]) -> None:

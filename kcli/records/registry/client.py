@@ -10,7 +10,7 @@ import ssl
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import quote, urlencode
 from urllib.request import Request
 
@@ -48,7 +48,6 @@ CONFIG_NOT_FOUND = 40408
 # The read-only requests: every GET, the lookup of a schema in a subject, and the compatibility check.
 READING = re.compile(r"GET .*|POST /subjects/[^/]+|POST /compatibility/.*")
 _CREDENTIALS_ADVICE = f"Check {USER_INFO} or bearer.auth.* in the client properties, and the user's permissions."
-Value = TypeVar("Value")
 
 
 class _UnknownPath(RegistryUnreachable):
@@ -254,7 +253,7 @@ class RegistryClient:
                 return context
         return ids[0][0] if ids else DEFAULT_CONTEXT
 
-    def _read(
+    def _read[Value](
         self, parse: Callable[[Any], Value], method: str, path: str, body: object = None, **query: str | int | bool
     ) -> Value:
         content = self.request(method, path, body, **query)
@@ -263,7 +262,7 @@ class RegistryClient:
         except (KeyError, TypeError, ValueError) as error:
             raise self._not_a_registry(f"its response to {method} {path} has unexpected fields") from error
 
-    def _read_pages(self, parse: Callable[[Any], list[Value]], path: str, **query: str | bool) -> list[Value]:
+    def _read_pages[Value](self, parse: Callable[[Any], list[Value]], path: str, **query: str | bool) -> list[Value]:
         """Read a whole list. A registry that limits its responses does not say that more entries follow.
 
         So the list ends with the first page that has nothing new. That also suits registries that ignore `offset`.

@@ -13,7 +13,7 @@ import logging
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import NO_LEADER, NodeId
@@ -32,8 +32,6 @@ from kcli_server.shared_futures import result_of
 
 logger = logging.getLogger(__name__)
 
-R = TypeVar("R")
-Request = TypeVar("Request")
 FRAMES = (BeginTransactionRecord, EndTransactionRecord)
 ENTRIES_PER_PIECE = 100
 RECORDS_PER_TURN = 500  # records encoded per event loop iteration
@@ -134,7 +132,7 @@ class ActiveController:
             self._noop_timer.cancel()
             self._noop_timer = None
 
-    async def decide(self, decide: Callable[[Image], ControllerResult[R]]) -> R:
+    async def decide[R](self, decide: Callable[[Image], ControllerResult[R]]) -> R:
         """Call `decide` on the latest metadata image, and append the resulting records.
 
         Return the response of `decide` after the commit.
@@ -154,7 +152,7 @@ class ActiveController:
         await self._wait_for_commit()
         return decision.response
 
-    async def decide_in_turns(self, decisions: Iterable[Callable[[Image], ControllerResult[R]]]) -> list[R]:
+    async def decide_in_turns[R](self, decisions: Iterable[Callable[[Image], ControllerResult[R]]]) -> list[R]:
         """Run one request's controller operations in order, yielding to the event loop between operations.
 
         Each operation's metadata records are a separate batch. The responses are returned once all batches are
@@ -176,7 +174,7 @@ class ActiveController:
                 await result_of(last)
         return responses
 
-    async def decide_by_entries(
+    async def decide_by_entries[Request, R](
         self,
         decide: Callable[[Image, Request], ControllerResult[R]],
         request: Request,

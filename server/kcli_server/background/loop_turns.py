@@ -10,11 +10,9 @@ import asyncio
 from collections import deque
 from collections.abc import AsyncIterator, Coroutine, Generator, Iterable, Iterator
 from dataclasses import replace
-from typing import Any, TypeVar
+from typing import Any
 
 from kcli_server.background.steps import Step
-
-T = TypeVar("T")
 
 ENTRIES_PER_TURN = 1_000  # entries or partitions that are processed in one turn of the loop: a few milliseconds
 SHORT_REQUEST_ENTRIES = ENTRIES_PER_TURN // 50  # the cost of a short request, as hundreds can arrive at once
@@ -54,14 +52,14 @@ class LoopTurns:
         self._waiting.append((entries, turn))
         return turn
 
-    async def one_per_turn(self, pieces: Iterator[T]) -> AsyncIterator[T]:
+    async def one_per_turn[T](self, pieces: Iterator[T]) -> AsyncIterator[T]:
         """Yield the items of `pieces`, creating each in a separate turn of the event loop."""
         await self.next_turn()
         for piece in pieces:
             yield piece
             await self.next_turn()
 
-    async def gather(
+    async def gather[T](
         self, coroutines: Iterable[Coroutine[Any, Any, T]], entries: int = ENTRIES_PER_TURN // 50
     ) -> list[T]:
         """Like asyncio.gather, but start only a few coroutines per loop turn. `entries` is the cost of each."""

@@ -5,11 +5,9 @@ It yields None to continue in the loop's next turn, or a `Pending` to continue o
 """
 
 from collections.abc import Callable, Generator, Iterator
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from kcli_server.ports import Disk, ThreadJob, WorkerDied, Workers
-
-T_co = TypeVar("T_co", covariant=True)
 
 
 class Pending:
@@ -62,13 +60,13 @@ class _Notifying:
         self._finished()
 
 
-class ReadingJob(Protocol[T_co]):
+class ReadingJob[T](Protocol):
     """A job for a worker process that only reads from disk.
 
     `steps` yields the number of bytes read since its previous yield, and finally the job's result.
     """
 
-    def steps(self, disk: Disk) -> Iterator[int | T_co]: ...
+    def steps(self, disk: Disk) -> Iterator[int | T]: ...
 
 
 def wait_for_process[T](workers: Workers, disk: Disk, job: ReadingJob[T]) -> Generator[Step, None, T]:

@@ -1,11 +1,10 @@
 """DecisionBuilder: collects the records and effects of one decision of the group coordinator."""
 
 from collections.abc import Hashable
-from typing import Any, TypeVar
+from typing import Any
 
 from kcli_server.model.coordination import Cancel, Decision, Entry, Now, Respond, Timer
 
-R = TypeVar("R")
 NO_TOKEN = 0
 
 
@@ -33,5 +32,5 @@ class DecisionBuilder:
         """Send `response` to the waiting request, such as a JoinGroup, that `token` identifies."""
         self.effects.append(Respond(token, response))
 
-    def build(self, response: R) -> Decision[R]:
+    def build[R](self, response: R) -> Decision[R]:
         return Decision(tuple(self.records), response, tuple(self.effects))

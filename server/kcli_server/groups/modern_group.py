@@ -9,7 +9,7 @@ Source: KIP-848, KIP-932, KIP-1071.
 
 from collections.abc import Callable, Iterable, Mapping
 from collections.abc import Set as AbstractSet
-from typing import Any, Protocol, TypeVar
+from typing import Any, Protocol
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -35,7 +35,6 @@ class Topic(Protocol):
 
 # Returns the topics that exist at the moment, by name.
 Topics = Callable[[], Mapping[str, Topic]]
-R = TypeVar("R", bound=ReconcilingMember[Any])
 
 
 class ModernGroup[M]:
@@ -105,7 +104,7 @@ class ModernGroup[M]:
         """Do nothing: in these group types, only heartbeats keep a member alive."""
 
 
-class ReconcilingGroup(ModernGroup[R]):
+class ReconcilingGroup[R: ReconcilingMember[Any]](ModernGroup[R]):
     """A group with exclusive assignments: a member gets a partition or task only after its previous owner revokes it.
 
     static_members  member ids by instance id (KIP-345)

@@ -11,7 +11,7 @@ Source: KIP-848, KIP-1071, KIP-1251 (assignment epochs).
 from collections.abc import Callable, Collection, Hashable, Iterable, Mapping
 from dataclasses import KW_ONLY, field, replace
 from enum import IntEnum
-from typing import Any, TypeVar
+from typing import Any
 
 from kcli_protocol.values import value_class
 
@@ -47,9 +47,6 @@ class ReconcilingMember[Item: Hashable]:
         return self.state is MemberState.STABLE and self.epoch == epoch
 
 
-M = TypeVar("M", bound=ReconcilingMember[Any])
-
-
 @value_class
 class ReconciliationStep[Item: Hashable]:
     """Moves a group member one step toward its target assignment, by revoking or assigning partitions or tasks.
@@ -64,7 +61,7 @@ class ReconciliationStep[Item: Hashable]:
     is_taken: Callable[[Item], bool]
     owned: Collection[Item] | None
 
-    def apply_to(self, member: M) -> M:
+    def apply_to[M: ReconcilingMember[Any]](self, member: M) -> M:
         """Return the member after this reconciliation step, or the same object if nothing changes."""
         match member.state:
             case MemberState.STABLE if member.epoch == self.epoch and member.assigned.keys() <= self.target:
@@ -81,7 +78,7 @@ class ReconciliationStep[Item: Hashable]:
     def _still_owns(self, items: Iterable[Item]) -> bool:
         return self.owned is None or any(item in self.owned for item in items)
 
-    def _next_assignment(self, member: M, revocation_epoch: int) -> M:
+    def _next_assignment[M: ReconcilingMember[Any]](self, member: M, revocation_epoch: int) -> M:
         """Return the member with its next assignment. While it has items to revoke, its epoch is `revocation_epoch`."""
         retained = {item: epoch for item, epoch in member.assigned.items() if item in self.target}
         revoked = {item: epoch for item, epoch in member.assigned.items() if item not in self.target}

@@ -1,14 +1,12 @@
 """The owner of a log, to which the log reports that its disk failed."""
 
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.values import value_class
 from kcli_server.log.open_files import OpenFiles
 from kcli_server.ports import SYNCS, ThreadJob
-
-L = TypeVar("L", contravariant=True)
 
 
 class StorageFailed(Rejected):
@@ -18,7 +16,7 @@ class StorageFailed(Rejected):
         super().__init__(ErrorCode.KAFKA_STORAGE_ERROR, message)
 
 
-class LogOwner(Protocol[L]):
+class LogOwner[L](Protocol):
     """The services that a log needs from its log directory: checkpoints, scheduling, threads and failure handling."""
 
     def log_failed(self, log: L, error: OSError) -> None: ...

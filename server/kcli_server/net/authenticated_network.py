@@ -5,7 +5,7 @@ Source: KIP-103 (a protocol for each listener), KIP-368.
 
 import asyncio
 from collections.abc import Callable
-from typing import TypeVar, cast
+from typing import cast
 
 from kcli_protocol.api_keys import ApiKey
 from kcli_protocol.errors import ErrorCode
@@ -24,8 +24,6 @@ AUTHENTICATE_VERSION = 1
 
 USED_LIFETIME = 0.85  # of a SASL session; then the connection is closed, and the next request opens a new one
 
-P = TypeVar("P", bound=asyncio.BaseProtocol)
-
 
 class AuthenticatedNetwork:
     """Wraps a `Network` to add TLS and SASL to outgoing connections, each of which is a `NodeConnection`."""
@@ -42,7 +40,7 @@ class AuthenticatedNetwork:
     def machine(self) -> str:
         return self._network.machine()
 
-    async def dial(self, make: Callable[[], P], host: str, port: int, tls: object = None) -> P:
+    async def dial[P: asyncio.BaseProtocol](self, make: Callable[[], P], host: str, port: int, tls: object = None) -> P:
         """Connect to another node and authenticate.
 
         Raises OSError, or Unreachable if the node rejects the credentials.

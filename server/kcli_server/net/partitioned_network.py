@@ -12,13 +12,12 @@ import asyncio
 import logging
 import ssl
 from collections.abc import Callable
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from kcli_server.ports import Listening, Network, Tls
 
 MAX_HELD_BYTES = 64 << 20  # of unsent data; then the connection is closed, as TCP gives up as well
 
-P = TypeVar("P", bound=asyncio.BaseProtocol)
 Address = tuple[str, int]
 
 log = logging.getLogger(__name__)
@@ -41,7 +40,9 @@ class PartitionedNetwork:
     def machine(self) -> str:
         return self._network.machine()
 
-    async def dial(self, make: Callable[[], P], host: str, port: int, tls: ssl.SSLContext | None = None) -> P:
+    async def dial[P: asyncio.BaseProtocol](
+        self, make: Callable[[], P], host: str, port: int, tls: ssl.SSLContext | None = None
+    ) -> P:
         """Connect; while the address is unreachable, wait. Raises OSError."""
         while (host, port) in self.cut:
             await self._changed.wait()

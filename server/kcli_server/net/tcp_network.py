@@ -5,12 +5,9 @@ import errno
 import socket
 import ssl
 from collections.abc import Callable
-from typing import TypeVar
 
 from kcli_server.net.tls_server import TlsServer
 from kcli_server.ports import Listening, Tls
-
-P = TypeVar("P", bound=asyncio.BaseProtocol)
 
 BACKLOG = 1024  # connections that the kernel queues until they are accepted
 
@@ -38,7 +35,9 @@ class TcpNetwork:
             return _Server(await loop.create_server(make, addresses if port else addresses[:1], port, backlog=BACKLOG))
         return _Server(await loop.create_server(make, sock=_any_address(port), backlog=BACKLOG))
 
-    async def dial(self, make: Callable[[], P], host: str, port: int, tls: ssl.SSLContext | None = None) -> P:
+    async def dial[P: asyncio.BaseProtocol](
+        self, make: Callable[[], P], host: str, port: int, tls: ssl.SSLContext | None = None
+    ) -> P:
         """Connect to a host. Raises OSError.
 
         Raises ConnectionRefusedError if all of the host's addresses refuse the connection, which asyncio reports only

@@ -2,9 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Generator
 from types import TracebackType, coroutine
-from typing import Any, TypeVar
-
-T = TypeVar("T")
+from typing import Any
 
 
 class ProcessingTime:
@@ -36,7 +34,7 @@ class ProcessingTime:
         return self._elapsed if self._started is None else self._elapsed + self._time() - self._started
 
     @coroutine
-    def measure(self, awaitable: Awaitable[T]) -> Generator[Any, Any, T]:
+    def measure[T](self, awaitable: Awaitable[T]) -> Generator[Any, Any, T]:
         steps = awaitable.__await__()
         value: Any = None
         error: BaseException | None = None

@@ -6,15 +6,12 @@ Source: KIP-360.
 """
 
 from collections.abc import Callable
-from typing import TypeVar
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.values import value_class
 from kcli_server.model.coordination import Decision, Entry
 from kcli_server.txn.transaction_log_records import read_transaction_record, transaction_record
 from kcli_server.txn.transaction_metadata import NO_EPOCH, TransactionMetadata, TransactionState
-
-R = TypeVar("R")
 
 
 @value_class
@@ -92,7 +89,7 @@ class TransactionStateManager:
         """
         self._previous_epochs[transactional_id] = txn.producer_id, txn.producer_epoch, previous_epoch
 
-    def record_transition(
+    def record_transition[R](
         self, transactional_id: str, txn: TransactionMetadata, response: R, *effects: object
     ) -> Decision[R]:
         """Return the decision that writes `txn` as the new state of a transactional id."""

@@ -19,7 +19,7 @@ from kcli.client.consumer.shares.share_session import ShareAcknowledge, ShareFet
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.broker_connection import BrokerConnection
 from kcli.client.pipeline.decoding import FetchedBatch, split_batches
-from kcli.client.pipeline.network import Item, Network
+from kcli.client.pipeline.network import Network
 from kcli.client.pipeline.topology import STALE_METADATA
 from kcli.errors import BrokerError, Failure, error_message, unsupported_groups
 from kcli_protocol.api_keys import ApiKey
@@ -127,7 +127,9 @@ class ShareReader:
         if partition in self._sessions_by_partition:
             self._sessions_by_partition[partition].records_of(partition).acknowledge(first, last, acknowledge_type)
 
-    def with_heartbeats(self, items: Iterable[Item], prepare: Callable[[], None] = lambda: None) -> Iterator[Item]:
+    def with_heartbeats[Item](
+        self, items: Iterable[Item], prepare: Callable[[], None] = lambda: None
+    ) -> Iterator[Item]:
         """Yield the items of a long loop, and between them call `prepare` and `keep_membership`. Raises Failure."""
 
         def poll() -> None:

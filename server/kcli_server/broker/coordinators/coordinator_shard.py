@@ -23,7 +23,7 @@ from collections import deque
 from collections.abc import Awaitable, Callable, Hashable, Sequence
 from contextlib import suppress
 from enum import Enum
-from typing import Any, TypeVar
+from typing import Any
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.records import batch, build, control
@@ -42,7 +42,6 @@ from kcli_server.ports import Clock
 
 logger = logging.getLogger(__name__)
 
-R = TypeVar("R")
 Append = Callable[..., Appended | ExamineBatch]  # Partition.append, or Partition.stage
 
 FREE_PART = 64  # a new segment is begun when less than 1/64 of the present one is free
@@ -142,7 +141,7 @@ class CoordinatorShard[C: Core]:
 
     # requests
 
-    async def decide(self, decide: Callable[[C, Now], Decision[R]]) -> R:
+    async def decide[R](self, decide: Callable[[C, Now], Decision[R]]) -> R:
         """Call `decide` on the coordinator's state, append the resulting records, and return the response.
 
         The response is returned once the records are committed.
@@ -171,7 +170,7 @@ class CoordinatorShard[C: Core]:
         self.check_active()
         self._apply(decide(self.core, self.now()))
 
-    def stage(self, decide: Callable[[C, Now], Decision[R]]) -> StagedDecision[C, R]:
+    def stage[R](self, decide: Callable[[C, Now], Decision[R]]) -> StagedDecision[C, R]:
         """Like `decide`, but buffer the records, to write them with those of requests received at the same time.
 
         Raises Rejected with this module's errors. If `decide` rejects the request, the returned StagedDecision raises
@@ -185,7 +184,7 @@ class CoordinatorShard[C: Core]:
         self._apply(decision, self.partition.stage)
         return StagedDecision(self, decision.response)
 
-    async def read(self, read: Callable[[C], R]) -> R:
+    async def read[R](self, read: Callable[[C], R]) -> R:
         """Call `read` on the coordinator's state, and return its result once that state is committed.
 
         Raises Rejected like `decide`.
@@ -203,7 +202,7 @@ class CoordinatorShard[C: Core]:
             except Rejected as error:
                 logger.info("%s: %s", self.partition, error)
 
-    async def decide_or_park(self, decide: Callable[[C, Now, int], Decision[R | None]]) -> R:
+    async def decide_or_park[R](self, decide: Callable[[C, Now, int], Decision[R | None]]) -> R:
         """Run a decision like `decide`, for a request that may have to wait for other group members.
 
         Such a decision returns None, and a later decision supplies the response with an `Respond` effect for its token.

@@ -12,14 +12,13 @@ Source: KIP-36 (racks), KIP-631 (fenced brokers); StripedReplicaPlacer of Apache
 """
 
 from collections.abc import Callable, Iterable, Iterator
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kcli_protocol.errors import ErrorCode, Rejected
 from kcli_protocol.ids import UNASSIGNED_DIR, DirectoryId, NodeId
 from kcli_protocol.values import value_class
 from kcli_server.metadata.image import Broker, Image
 
-T = TypeVar("T")
 RandomBelow = Callable[[int], int]  # a random number from 0 up to, but not including, its argument
 Replicas = tuple[NodeId, ...]
 
@@ -106,7 +105,7 @@ def _group_by_rack(brokers: Iterable[UsableBroker]) -> _Racks:
 def _start_anywhere(racks: _Racks, random_below: RandomBelow) -> _Racks:
     """Rotate the racks to start at a random rack, and each rack's brokers to start at a random broker."""
 
-    def rotate(items: tuple[T, ...]) -> tuple[T, ...]:
+    def rotate[T](items: tuple[T, ...]) -> tuple[T, ...]:
         return _rotate(items, random_below(len(items))) if len(items) > 1 else items
 
     return rotate(tuple(_Rack(rotate(rack.unfenced), rotate(rack.fenced)) for rack in racks))
@@ -115,7 +114,7 @@ def _start_anywhere(racks: _Racks, random_below: RandomBelow) -> _Racks:
 def _shuffle_racks(racks: _Racks, random_below: RandomBelow) -> _Racks:
     """The racks, and the brokers of each rack, in a random order."""
 
-    def shuffle(items: tuple[T, ...]) -> tuple[T, ...]:
+    def shuffle[T](items: tuple[T, ...]) -> tuple[T, ...]:
         remaining = list(items)
         drawn = [remaining.pop(random_below(size)) for size in range(len(items), 1, -1)]
         return (*drawn, *remaining)

@@ -7,7 +7,7 @@ known. The caller then has the schemas examined, and runs the handler again, on 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import islice
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from kcli_server.model.coordination import Entry
 from kcli_server.schema_registry.core import subject_names
@@ -16,8 +16,6 @@ from kcli_server.schema_registry.core.json_fields import MAX_INT, Fields, parse_
 from kcli_server.schema_registry.core.state import RegistryState
 from kcli_server.schema_registry.core.versions import LATEST
 from kcli_server.schema_registry.formats.examinations import Examination, Finding
-
-T = TypeVar("T")
 
 
 class NeedsExamination(Exception):
@@ -106,7 +104,7 @@ class Call:
             if self.parameter(name):
                 raise RegistryError(Code.NOT_PERMITTED, f"This registry has no {feature}: the parameter {name}")
 
-    def page(self, items: Iterable[T], max_items: int = MAX_INT) -> list[T]:
+    def page[T](self, items: Iterable[T], max_items: int = MAX_INT) -> list[T]:
         """Return the page of results that the query parameters `offset` and `limit` select. Raises RegistryError."""
         offset, limit = parse_int(self.parameter("offset", "0")), parse_int(self.parameter("limit", "-1"))
         if offset is None or limit is None or offset < 0:

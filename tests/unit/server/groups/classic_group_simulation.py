@@ -4,7 +4,7 @@ Each request has a short method. The response of a waiting request is stored und
 """
 
 from collections.abc import Hashable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -24,7 +24,6 @@ from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
 from kcli_server.model.coordination import Cancel, Decision, Entry, Now, Respond, Timer
 
-R = TypeVar("R")
 START_TIMESTAMP_MS = 1_000_000
 RETRY_MS = 500
 RANGE = (("range", b"\x00\x00\x00\x00\x00\x01\x00\x01t\xff\xff\xff\xff"),)  # subscribed to t
@@ -64,7 +63,7 @@ class ClassicGroupSimulation:
                 self.shard.replay(entry, offset, producer_id)
         self.apply(self.shard.on_loaded(self.now))
 
-    def apply(self, decision: Decision[R]) -> R:
+    def apply[R](self, decision: Decision[R]) -> R:
         producer_id = -1 if decision.producer is None else decision.producer.id
         error, self.append_error = (self.append_error, None) if decision.records else (None, self.append_error)
         for entry in decision.records if error is None else ():

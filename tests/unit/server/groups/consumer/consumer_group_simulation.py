@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any
 from uuid import UUID
 
 from kcli_protocol.errors import ErrorCode, Rejected
@@ -21,8 +21,6 @@ from kcli_server.groups.group_configs import GroupConfig
 from kcli_server.groups.group_coordinator_shard import GroupCoordinatorShard
 from kcli_server.model.coordination import Decision
 from tests.unit.server.groups.classic_group_simulation import ClassicGroupSimulation
-
-R = TypeVar("R")
 
 
 @dataclass
@@ -58,7 +56,7 @@ class ConsumerGroupSimulation(ClassicGroupSimulation):
         self.hidden_topics = set[str]()  # topics that clients may not describe
         super().__init__(config)
 
-    def apply(self, decision: Decision[R]) -> R:
+    def apply[R](self, decision: Decision[R]) -> R:
         response = super().apply(decision)
         for effect in decision.effects:
             if isinstance(effect, ResolveRegexes):
