@@ -11,7 +11,7 @@ import kafka
 import pytest
 
 from kcli.clock import wall_clock_ms
-from kcli.commands.copy import copier
+from kcli.copying import copier
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
 from tests.support.running.shell import Shell

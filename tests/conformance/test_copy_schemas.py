@@ -8,7 +8,7 @@ import confluent_kafka
 import pytest
 
 from kcli.clock import wall_clock_ms
-from kcli.commands.copy.schema_plan import LAST_OFFSETS
+from kcli.copying.schema_plan import LAST_OFFSETS
 from kcli.records.registry import AVRO, Reference, Schema
 from kcli.records.registry.client import RegistryClient
 from kcli.records.serialization import VALUE, framing

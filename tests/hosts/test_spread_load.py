@@ -8,8 +8,8 @@ import kubernetes_validate
 import pytest
 import yaml
 
-from kcli.commands.hosts.ssh import program_archive
-from kcli.commands.hosts.ssh.remote.host_state import own_platform
+from kcli.hosts.ssh import program_archive
+from kcli.hosts.ssh.remote.host_state import own_platform
 from tests.support import ROOT
 from tests.support.machines.hosts import SECONDS, network
 from tests.support.project.pages import code_blocks

@@ -9,10 +9,10 @@ from kcli.command_line import argparse4j, options
 from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
-from kcli.commands.hosts.plan.description import parse_description
-from kcli.commands.hosts.plan.membership import add_hosts
-from kcli.commands.hosts.sessions import connect
 from kcli.errors import Failure, few_of
+from kcli.hosts.plan.description import parse_description
+from kcli.hosts.plan.membership import add_hosts
+from kcli.hosts.sessions import connect
 from kcli.report import Report
 from kcli.text import shell_commands
 

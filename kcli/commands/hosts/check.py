@@ -5,10 +5,10 @@ import click
 from kcli.cluster.node_configs import MAX_CONTROLLERS
 from kcli.command_line import argparse4j, options
 from kcli.command_line.suggestions import suggest_command
-from kcli.commands.hosts import render
 from kcli.commands.hosts.description_file import file_option, read_cluster
-from kcli.commands.hosts.sessions import connect
-from kcli.commands.hosts.survey import survey
+from kcli.hosts import render
+from kcli.hosts.sessions import connect
+from kcli.hosts.survey import survey
 from kcli.report import Report
 
 STATIC_QUORUM = (

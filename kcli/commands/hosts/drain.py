@@ -7,10 +7,10 @@ from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
 from kcli.command_line.option_types import BYTE_RATE_TEXT
 from kcli.commands.hosts.description_file import file_option, read_cluster
-from kcli.commands.hosts.plan.description import choose_hosts
-from kcli.commands.hosts.plan.lost_partitions import partitions_on
-from kcli.commands.hosts.sessions import approve_change
 from kcli.errors import SUCCESS, Failure
+from kcli.hosts.plan.description import choose_hosts
+from kcli.hosts.plan.lost_partitions import partitions_on
+from kcli.hosts.sessions import approve_change
 from kcli.printing import print_message
 
 EXAMPLES = """

@@ -7,10 +7,10 @@ import click
 
 from kcli.client.connection import properties
 from kcli.command_line import argparse4j, options
-from kcli.commands.hosts.plan import import_properties
-from kcli.commands.hosts.plan.description import new_description
 from kcli.errors import Failure
 from kcli.files import documents, yaml_edits
+from kcli.hosts.plan import import_properties
+from kcli.hosts.plan.description import new_description
 from kcli.printing import print_message, print_result
 
 INIT_EXAMPLES = """

@@ -8,17 +8,18 @@ from kcli.client import admin as admin_client
 from kcli.client.model import Topic
 from kcli.cluster.cluster_health import describe_topics
 from kcli.command_line import argparse4j, options
-from kcli.commands.hosts import apply_changes, render
-from kcli.commands.hosts.cluster_client import connection
+from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
-from kcli.commands.hosts.model import Host, HostsCluster, HostState
-from kcli.commands.hosts.plan import host_files, lost_partitions
-from kcli.commands.hosts.plan.data_directories import FORMATTED
-from kcli.commands.hosts.plan.description import choose_hosts, parse_description
-from kcli.commands.hosts.plan.membership import remove_host
-from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import BrokerError, Failure, few_of
+from kcli.hosts import render
+from kcli.hosts.cluster_client import connection
+from kcli.hosts.model import Host, HostsCluster, HostState
+from kcli.hosts.plan import host_files, lost_partitions
+from kcli.hosts.plan.data_directories import FORMATTED
+from kcli.hosts.plan.description import choose_hosts, parse_description
+from kcli.hosts.plan.membership import remove_host
+from kcli.hosts.sessions import Sessions, connect
 from kcli.polling import Polling
 from kcli.reassignments import cordons, fencing
 from kcli.reassignments.rules.partition_status import partitions_of

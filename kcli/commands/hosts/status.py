@@ -6,12 +6,12 @@ from kcli.cluster import availability, node_configs, status_text
 from kcli.cluster.cluster_health import STATUS_TIMEOUT_MS, describe_quorum, describe_topics
 from kcli.command_line import argparse4j, options
 from kcli.command_line.suggestions import suggest_command
-from kcli.commands.hosts import render
-from kcli.commands.hosts.cluster_client import query_unknown_brokers
 from kcli.commands.hosts.description_file import file_option, read_cluster
-from kcli.commands.hosts.model import Host, HostNode, HostState
-from kcli.commands.hosts.sessions import connect
 from kcli.errors import Failure
+from kcli.hosts import render
+from kcli.hosts.cluster_client import query_unknown_brokers
+from kcli.hosts.model import Host, HostNode, HostState
+from kcli.hosts.sessions import connect
 from kcli.report import Report
 
 

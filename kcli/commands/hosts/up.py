@@ -6,10 +6,11 @@ import click
 
 from kcli.cluster.node_configs import bootstrap_servers
 from kcli.command_line import argparse4j, options
-from kcli.commands.hosts import apply_changes, cluster_client, render
+from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import read_cluster
-from kcli.commands.hosts.sessions import connect
+from kcli.hosts import cluster_client, render
+from kcli.hosts.sessions import connect
 from kcli.manifests.option import manifest_option
 from kcli.printing import print_message
 from kcli.report import Report

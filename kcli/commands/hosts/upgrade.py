@@ -13,10 +13,10 @@ from kcli.commands.hosts import apply_changes
 from kcli.commands.hosts.apply_changes import PlannedChanges
 from kcli.commands.hosts.confirmation import change_options, confirm, resumable
 from kcli.commands.hosts.description_file import DescriptionChange, read_document
-from kcli.commands.hosts.model import KAFKA, HostsCluster
-from kcli.commands.hosts.plan.description import parse_description
-from kcli.commands.hosts.sessions import Sessions, connect
 from kcli.errors import Failure, UsageError
+from kcli.hosts.model import KAFKA, HostsCluster
+from kcli.hosts.plan.description import parse_description
+from kcli.hosts.sessions import Sessions, connect
 from kcli.report import Report
 
 EXAMPLES = """

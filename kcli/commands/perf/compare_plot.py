@@ -7,13 +7,13 @@ import click
 from kcli.command_line import options
 from kcli.command_line.option_types import FILE
 from kcli.commands.perf import render
-from kcli.commands.perf.max_rate.curve import draw_curve
-from kcli.commands.perf.max_rate.render import search_text
 from kcli.commands.perf.plan import compare_runs, compare_searches, is_complete
 from kcli.commands.perf.stored_results import load_result
 from kcli.errors import ConfigurationError
 from kcli.perf import json_results, latency_kinds
 from kcli.perf.latency_kinds import MAX_TOOL, Period
+from kcli.perf.max_rate.curve import draw_curve
+from kcli.perf.max_rate.render import search_text
 from kcli.perf.model import MB, per_second, regrouped
 from kcli.perf.plot import draw
 from kcli.printing import print_message, print_result, terminal_columns

@@ -14,9 +14,9 @@ from math import hypot, sqrt
 from statistics import stdev
 from typing import Any, NamedTuple
 
-from kcli.commands.perf.max_rate.model import Cause, Outcome
-from kcli.commands.perf.max_rate.render import CAUSES, curve_steps, is_lower_bound
 from kcli.perf.latency_kinds import MAX_TOOL, Period, measured_latencies
+from kcli.perf.max_rate.model import Cause, Outcome
+from kcli.perf.max_rate.render import CAUSES, curve_steps, is_lower_bound
 
 LATENCIES = {"avg": "avg", "p50": "50th", "p95": "95th", "p99": "99th", "p999": "99.9th", "max": "max"}
 # The JSON output identifies a latency by its field, whichever tool has measured it.

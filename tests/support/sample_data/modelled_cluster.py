@@ -7,8 +7,8 @@ import random
 from dataclasses import dataclass, field
 from math import ceil, inf
 
-from kcli.commands.perf.max_rate.model import SLICES, Evidence, Goal, Measurement, StepPlan
-from kcli.commands.perf.max_rate.plan.search import Search
+from kcli.perf.max_rate.model import SLICES, Evidence, Goal, Measurement, StepPlan
+from kcli.perf.max_rate.plan.search import Search
 from kcli.perf.model import Latencies
 from kcli_server.quotas.rates import Rate, Windows
 

@@ -5,7 +5,7 @@ from itertools import product
 
 import pytest
 
-from kcli.commands.hosts.ssh import openssh
+from kcli.hosts.ssh import openssh
 from kcli.text.shell_commands import line
 from kcli.text.wrapping import wrap_command
 from tests.support.machines.systems import need_program

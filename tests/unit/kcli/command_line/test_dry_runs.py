@@ -5,7 +5,7 @@ import pwd
 
 import pytest
 
-from kcli.commands.hosts.plan.host_files import NODES
+from kcli.hosts.plan.host_files import NODES
 from tests.support.fake_admin.world import Script
 from tests.support.machines.systems import linux_only
 from tests.support.running.terminal import TerminalText

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kcli.commands.sql import database
 from kcli.monitor.sql_query import query_environment
+from kcli.sql import database
 
 ENVIRONMENT = {"DB_PASSWORD": "a", "HTTP_PROXY": "b", "KAFKA_OPTS": "c", "PYTHONPATH": "d"}
 

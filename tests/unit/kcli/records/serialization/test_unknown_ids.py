@@ -5,9 +5,9 @@ import random
 import pytest
 
 from kcli.client.pipeline.decoding import FetchedBatch
+from kcli.clones.schema_copier import SchemaCopier
 from kcli.cluster.local_cluster import LocalCluster
-from kcli.commands.cluster.clone.schema_copier import SchemaCopier
-from kcli.commands.copy.registries import SourceSchemas
+from kcli.copying.registries import SourceSchemas
 from kcli.errors import Failure
 from kcli.records.registry import RegistryError
 from kcli.records.serialization import KEY, framing

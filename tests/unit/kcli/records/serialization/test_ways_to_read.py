@@ -7,15 +7,15 @@ from decimal import Decimal
 
 import pytest
 
-from kcli.commands.sql import database, plan
-from kcli.commands.sql.column_types import Typing
-from kcli.commands.sql.record_columns import to_arrow
-from kcli.commands.sql.topic_schemas import TopicSchemas
-from kcli.commands.sql.topic_table import TopicTable, publish_for
 from kcli.records.registry import AVRO, JSON, PROTOBUF
 from kcli.records.serialization import Notation
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli.records.serialization.formats import Format
+from kcli.sql import database, plan
+from kcli.sql.column_types import Typing
+from kcli.sql.record_columns import to_arrow
+from kcli.sql.topic_schemas import TopicSchemas
+from kcli.sql.topic_table import TopicTable, publish_for
 from tests.support.sample_data.versioned_topics import FRAMINGS, NOTE, SUBJECT, Topic
 from tests.support.thorough import seeds
 

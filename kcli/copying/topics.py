@@ -1,0 +1,174 @@
+"""The topics of a copy: inspecting source and target beforehand, creating targets, and checking them afterwards."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from typing import NamedTuple
+
+from kcli.client.admin import Admin
+from kcli.client.consumer.truncation import LogTruncated
+from kcli.client.model import ConfigEntry, ConfigResource, CreatedTopic, NewTopic, Topic, TopicPartition
+from kcli.command_line.second_cluster import NamedCluster
+from kcli.copying import plan, render
+from kcli.copying.journal import CopyState
+from kcli.copying.plan import Route
+from kcli.errors import BrokerError, Failure
+from kcli.records.ranges import key_hash
+from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.source import RangeSource, UnknownTopic
+from kcli.topics.lookup import suggest_topic
+from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import EARLIEST
+
+CREATION_MS = 30_000.0  # until every broker knows a new topic
+RETRY_MS = 100.0
+
+
+class ClusterTopics(NamedTuple):
+    """The requested topics that exist in a cluster, with their configs where the user may describe them."""
+
+    cluster_id: str | None
+    topics: Mapping[str, Topic]
+    configs: Mapping[str, Sequence[ConfigEntry]]
+
+    def config_values(self, topic: str) -> dict[str, str | None]:
+        return {config.name: config.value for config in self.configs.get(topic, ())}
+
+
+class Creation(NamedTuple):
+    """A target topic to create, with all the configs that it will have as far as they are known, and warnings.
+
+    source  the topic on which it is modeled
+    """
+
+    topic: NewTopic
+    configs: Mapping[str, str | None]
+    warnings: Sequence[str]
+    source: str
+
+
+def describe(admin: Admin, names: Collection[str]) -> ClusterTopics:
+    topics = {topic.name: topic for topic in admin.describe_topics(sorted(names))}
+    results = admin.describe_configs([ConfigResource("topic", name) for name in topics]) if topics else {}
+    configs = {resource.name: result for resource, result in results.items() if not isinstance(result, BrokerError)}
+    return ClusterTopics(admin.cluster_id(), topics, configs)
+
+
+def missing_target(admin: Admin, name: str) -> Failure:
+    suggestion = suggest_topic(admin, name)
+    return Failure(f"Topic {name} does not exist", " ".join(filter(None, (suggestion, "To create it, add --create."))))
+
+
+def plan_creation(admin: Admin, sources: ClusterTopics, source: str, name: str, factor: int | None = None) -> Creation:
+    """Plan a topic like `source`, keeping only the configs that the target cluster accepts. Raises BrokerError."""
+
+    def validate(configs: Mapping[str, str]) -> CreatedTopic | BrokerError:
+        return admin.create_topics([topic._replace(configs=configs)], validate_only=True)[0]
+
+    config_values = sources.configs.get(source, ())
+    warnings = []
+    topic = plan.new_topic(name, sources.topics[source], config_values, len(admin.describe_cluster().brokers), factor)
+    plain = validate({})
+    if isinstance(plain, BrokerError):
+        raise BrokerError(plain.code, f"Cannot create topic {name}: {plain.message}")
+    configs = {**topic.configs, **plan.needed_overrides(config_values, plain.configs)}
+    if isinstance(validate(configs), BrokerError):
+        rejected = [config for config, value in configs.items() if isinstance(validate({config: value}), BrokerError)]
+        configs = {config: value for config, value in configs.items() if config not in rejected}
+        warnings += [render.configs_left_out(name, rejected)] if rejected else []
+    return Creation(topic._replace(configs=configs), {**plain.configs, **configs}, warnings, source)
+
+
+def create(admin: Admin, cluster: RangeSource, topics: Sequence[NewTopic]) -> None:
+    """Create topics, and wait until they appear in the metadata of `cluster`. Raises Failure."""
+    for result in admin.create_topics(topics):
+        if isinstance(result, BrokerError):
+            raise result
+    names = [topic.name for topic in topics]
+    deadline_ms = cluster.network.now_ms() + CREATION_MS
+    while cluster.network.now_ms() < deadline_ms:
+        with suppress(UnknownTopic):
+            cluster.partitions(names)
+            return
+        cluster.network.poll(RETRY_MS)
+    cluster.partitions(names)
+
+
+@contextmanager
+def at_target(cluster: NamedCluster) -> Iterator[None]:
+    """Attribute failures raised inside the `with` block to the target cluster in their messages."""
+    with cluster.named_in_failures():
+        try:
+            yield
+        except LogTruncated as truncation:
+            truncation.advice = render.TARGET_TRUNCATED
+            raise
+
+
+def check_copies(target: RangeSource, state: CopyState) -> list[OffsetRange]:
+    """Return the offset ranges of copied records that the target topics have since deleted.
+
+    Raises Failure if the target cluster or a topic was replaced, or a log was truncated.
+    """
+    target.check_identity({topic for topic, _ in state.written})
+    target.check_positions(state.written)
+    starts = target.offsets(dict.fromkeys(state.first_copies, EARLIEST))
+    return [
+        OffsetRange(*partition, first, min(starts[partition], state.written[partition].offset))
+        for partition, first in sorted(state.first_copies.items())
+        if starts[partition] > first
+    ]
+
+
+def target_warnings(route: Route, configs: Mapping[str, str | None]) -> list[str]:
+    """Return warnings about how a target topic with these configs changes the copied records."""
+    warnings = [render.by_key(route)] if route.by_key else []
+    if configs.get(plan.TIMESTAMP_TYPE) == plan.APPEND_TIME:
+        warnings.append(render.replaces_timestamps(route.target))
+    return warnings
+
+
+def readable_last_keys(cluster: RangeSource, topic: str, rate: int | None) -> key_hash.KeysByPartition:
+    """Sample the last keys of a topic. There are none if the user may not read it. Raises Failure."""
+    try:
+        return key_hash.last_keys(cluster, topic, rate)
+    except BrokerError as error:
+        if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+            raise
+        return {}
+
+
+def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> int:
+    """Return an upper bound on the number of records in `ranges` before the first record at or after `time_ms`."""
+    newer = first_offsets_since(source, dict.fromkeys(ranges, time_ms))
+    older = [
+        part._replace(
+            end=part.end
+            if newer[part.topic_partition] < 0
+            else min(max(newer[part.topic_partition], part.start), part.end)
+        )
+        for part in ranges
+        if part.topic_partition in newer
+    ]
+    # A range may begin with offsets that retention or compaction has emptied.
+    reader = source.read(source.existing_parts(older))
+    count = 0
+    reader.skip_corrupt_batches()
+    ends = {part.topic_partition: part.end for part in older}
+    for batch in reader:
+        if (partition := batch.topic_partition) in ends:
+            count += batch.count + ends.pop(partition) - batch.end
+            reader.drop(partition)
+    return count
+
+
+def first_offsets_since(source: RangeSource, times_ms: Mapping[OffsetRange, int]) -> dict[TopicPartition, int]:
+    """Return the offset of the first record at or after each range's time in its partition; -1 if it has none.
+
+    The result is empty if the lookup fails with CORRUPT_MESSAGE. The corrupt batch is dealt with when it is copied.
+    """
+    try:
+        return source.offsets({part.topic_partition: time_ms for part, time_ms in times_ms.items()})
+    except BrokerError as error:
+        if error.code != ErrorCode.CORRUPT_MESSAGE:
+            raise
+        return {}
