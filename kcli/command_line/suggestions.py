@@ -111,7 +111,7 @@ def failure_streams(failure: Failure) -> tuple[str, str]:
         if streams := script_failures.script_output(failure):
             return streams
     elif failure.framed:
-        from kcli.command_line.unknown import without_java_object  # only if a command fails
+        from kcli.client.model.item_errors import without_java_object  # only if a command fails
 
         failure.message = without_java_object(failure.message)
     return (failure.message, "") if failure.stdout else ("", failure.message)

@@ -5,10 +5,10 @@ from typing import NamedTuple
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
-from kcli.command_line import options, unknown
+from kcli.command_line import options
 from kcli.command_line.option_types import ListOf
 from kcli.command_line.options import GivenOptions
 from kcli.errors import BrokerError, ConfigurationError, Failure, UsageError, few_of
@@ -149,6 +149,6 @@ def _get_offsets(admin: Admin, request: OffsetsRequest, presentation: Presentati
     ]
     failures = tuple(render.skipped_partition(tp, failed[tp]) for tp in plan.sort_as_text(failed))
     if len(failures) > MAX_LINES or presentation.is_terminal_view:
-        failures = unknown.error_lines(failed)
+        failures = item_errors.error_lines(failed)
     text = render.offsets_table(rows) if presentation.is_terminal_view else render.offsets(rows)
     return Report(text, render.offsets_data(rows, failed), failures)

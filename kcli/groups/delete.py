@@ -5,8 +5,9 @@ from collections.abc import Callable, Mapping, Sequence
 
 from kcli.changes.resources import Errors
 from kcli.client.admin import Admin
+from kcli.client.model import item_errors
 from kcli.client.model.groups import EMPTY
-from kcli.command_line import dry_runs, unknown
+from kcli.command_line import dry_runs
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, RepeatRejected, exception_class
 from kcli.groups import lookup
@@ -51,7 +52,7 @@ class GroupRemoval(ABC):
             for name, error in rejections.items()
             if isinstance(error, RepeatRejected)
         }
-        report = Report("", data, (*doubts.values(), *unknown.error_lines(self.failed)), failed=bool(self.errors))
+        report = Report("", data, (*doubts.values(), *item_errors.error_lines(self.failed)), failed=bool(self.errors))
         if not presentation.is_terminal_view or self.request.delete_all_internal_topics:
             return self.with_kafka_text(report, deleted)
         reasons = [
@@ -83,7 +84,7 @@ class GroupRemoval(ABC):
         changes = [f"delete the {self.noun} {printable(name)}" for name in self.names if name not in self.failed]
         changes += [f"delete the topic {topic}" for topic in topics]
         reasons = [error.message for error in self.errors.values()]
-        return dry_runs.report(changes, (*notes, *reasons, *unknown.error_lines(self.failed)))
+        return dry_runs.report(changes, (*notes, *reasons, *item_errors.error_lines(self.failed)))
 
     def data(self, rejections: Mapping[str, BrokerError]) -> dict[str, object]:
         return {"failed": [{"group": name, "message": error.message} for name, error in self.errors.items()]}

@@ -1,7 +1,7 @@
 """--list for share groups and streams groups."""
 
 from kcli.client.admin import Admin
-from kcli.command_line import unknown
+from kcli.client.model import item_errors
 from kcli.groups import lookup
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import consumer_groups, groups, overview
@@ -22,5 +22,5 @@ def list_by_state(admin: Admin, kind: lookup.GroupKind, state: str | None, prese
         text = overview.listing(listed, is_filtered=states is not None)
     else:
         text = consumer_groups.names(listed) if state is None else groups.states(listed)
-    data = {"action": "list", "groups": groups.states_data(listed), "failed": unknown.errors_data(failed)}
-    return Report(text, data, unknown.error_lines(failed))
+    data = {"action": "list", "groups": groups.states_data(listed), "failed": item_errors.errors_data(failed)}
+    return Report(text, data, item_errors.error_lines(failed))

@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.groups import (
     SHARE_TYPE,
     STREAMS_TYPE,
@@ -17,7 +17,6 @@ from kcli.client.model.groups import (
 from kcli.client.model.offsets import LogPosition
 from kcli.client.model.results import broker_errors, successes
 from kcli.client.model.streams import StreamsGroup
-from kcli.command_line import unknown
 from kcli.errors import BrokerError
 from kcli.groups import lookup
 from kcli.groups.lost_records import first_lost_offsets
@@ -58,10 +57,10 @@ def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.F
     rows = _partition_rows(admin, groups, failed) if view == OFFSETS else {}
     overviews = [GroupOverview(group, rows.get(name)) for name, group in groups.items() if name not in failed]
     text = render.descriptions(overviews, with_members=view == MEMBERS) if overviews or failed else render.NO_GROUPS
-    data = {"groups": [*map(render.overview_data, overviews)], "failed": unknown.errors_data(failed)}
+    data = {"groups": [*map(render.overview_data, overviews)], "failed": item_errors.errors_data(failed)}
     # As in Kafka's tool, a partition without a leader is not a failure. Its row says "no leader".
     failures = {item: error for item, error in failed.items() if error.code != ErrorCode.LEADER_NOT_AVAILABLE}
-    return Report(text, data, unknown.error_lines(failures), alarms=render.ALARMS)
+    return Report(text, data, item_errors.error_lines(failures), alarms=render.ALARMS)
 
 
 def types_of_groups(listed: Sequence[GroupListing], names: Sequence[str]) -> dict[str, str]:

@@ -8,7 +8,8 @@ from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
-from kcli.command_line import confirmation, prompts, unknown
+from kcli.client.model import item_errors
+from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import OffsetChange, Resets, commit_resets, plan_commit, with_log_starts
@@ -53,11 +54,11 @@ class GroupReset(ABC):
         preview = self.preview(resets)
         failures: Sequence[str] = ()
         if self.request.execute:
-            prompt = Prompt([*unknown.error_lines(self.failed), *preview], "Reset these offsets?", self.request.yes)
+            prompt = Prompt([*item_errors.error_lines(self.failed), *preview], "Reset these offsets?", self.request.yes)
             resets, failures = self.commit(resets, prompt)
         else:
             self.show_dry_run(preview if any(resets.values()) else ())
-        return self.report(resets, preview, (*unknown.error_lines(self.failed), *failures))
+        return self.report(resets, preview, (*item_errors.error_lines(self.failed), *failures))
 
     @abstractmethod
     def read_offsets(self) -> Mapping[str, Offsets]:
@@ -113,7 +114,7 @@ class GroupReset(ABC):
 
     def report(self, resets: Resets, preview: Sequence[str], failures: tuple[str, ...]) -> Report:
         request = self.request
-        failed = unknown.errors_data(self.failed)
+        failed = item_errors.errors_data(self.failed)
         data = {"action": "reset-offsets", "executed": request.execute, **self.data(resets), "failed": failed}
         errors = [note.message for note in self.notes if note.is_error]
         if self.has_own_view:

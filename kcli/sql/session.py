@@ -8,8 +8,8 @@ import duckdb
 
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
+from kcli.client.model import item_errors
 from kcli.clock import wall_clock_ms
-from kcli.command_line import unknown
 from kcli.errors import Failure
 from kcli.groups.lag import Failed
 from kcli.printing import print_message
@@ -102,6 +102,6 @@ class Session:
         for name in sorted(names & TABLES.keys()):
             rows = list(TABLES[name].read(self._admin, failed))
             database.replace_table(self._database, f"{CLUSTER_SCHEMA}.{name}", TABLES[name].columns, rows)
-        for line in unknown.error_lines(failed):
+        for line in item_errors.error_lines(failed):
             print_message(line)
         return not failed

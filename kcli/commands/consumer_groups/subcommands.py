@@ -8,9 +8,9 @@ from kcli.changes import change_history
 from kcli.changes.resources import topic_ids
 from kcli.changes.undo import carry_out_undo, plan_undo
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.groups import EMPTY, CommittedOffset, OffsetReset
-from kcli.command_line import dry_runs, options, prompts, unknown
+from kcli.command_line import dry_runs, options, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.command_line.option_types import ListOf
 from kcli.errors import BrokerError, Failure, UsageError
@@ -51,7 +51,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
         for (name, partition), error in undo_plan.skipped.items()
         if recorded[name][partition] is not None
     }
-    failures = unknown.error_lines(lost)
+    failures = item_errors.error_lines(lost)
     current = by_group({key: reverse.former.get(key) for key in reverse.new})
     if dry_run:
         return dry_runs.report(render.planned_offsets(current, by_group(reverse.new)), failures)
@@ -111,7 +111,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
         OffsetReset(*tp, committed[target].get(tp), offset.offset) for tp, offset in offsets.items() if tp in existing
     )
     plans = with_log_starts(admin, {target: resets})
-    unknown_lines = unknown.error_lines(failed)
+    unknown_lines = item_errors.error_lines(failed)
     failures: tuple[str, ...] = ()
     if resets and not dry_run:
         preview = render.reset_preview(plans)
@@ -123,7 +123,7 @@ def copy(admin: Admin, source: str, target: str, topic: tuple[str, ...], dry_run
         "from": source,
         "executed": not dry_run,
         "offsets": render.plan_data(plans),
-        "failed": unknown.errors_data(failed),
+        "failed": item_errors.errors_data(failed),
     }
     return Report(render.table(plans), data, (*unknown_lines, *failures))
 

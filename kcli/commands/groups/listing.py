@@ -3,8 +3,8 @@
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
+from kcli.client.model import item_errors
 from kcli.client.model.groups import FailedItem
-from kcli.command_line import unknown
 from kcli.errors import BrokerError, ConfigurationError
 from kcli.groups.plan import groups as plan
 from kcli.groups.render import groups as render
@@ -45,4 +45,4 @@ def list_groups(admin: Admin, request: ListRequest, presentation: Presentation) 
         text = overview.listing(groups, is_filtered=any(request))
     else:
         text = render.listing(groups)
-    return Report(text, render.listing_data(groups, failed), unknown.error_lines(failed))
+    return Report(text, render.listing_data(groups, failed), item_errors.error_lines(failed))

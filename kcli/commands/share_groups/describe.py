@@ -3,10 +3,9 @@
 from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.groups import DEAD, EMPTY, Group, ShareStart
 from kcli.client.model.results import broker_errors, successes
-from kcli.command_line import unknown
 from kcli.commands.share_groups import render
 from kcli.groups import lookup, overview
 from kcli.groups.list_by_state import list_by_state
@@ -41,8 +40,8 @@ def describe(admin: Admin, request: DescribeRequest, presentation: Presentation)
             text.append(_state_note(described))
             text.append((render.members if request.members else render.state)(described, verbose=request.verbose))
         data.append(render.group_data(described, starts.get(name)))
-    document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
-    return Report("".join(text), document, unknown.error_lines(failed))
+    document = {"action": "describe", "groups": data, "failed": item_errors.errors_data(failed)}
+    return Report("".join(text), document, item_errors.error_lines(failed))
 
 
 def describe_groups(admin: Admin, names: Sequence[str], failed: lookup.Failed) -> Mapping[str, Group]:

@@ -4,9 +4,8 @@ from collections.abc import Mapping, Sequence
 
 from kcli.changes.execution import Change, execute_change, raise_first_error
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.groups import DEAD, EMPTY, CommittedOffset
-from kcli.command_line import unknown
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.share_groups import describe, render
 from kcli.commands.share_groups.resources import StartOffsets
@@ -100,7 +99,7 @@ def committed_starts(starts: describe.Starts) -> dict[TopicPartition, CommittedO
 def _require_start_offsets(name: str, unread: Sequence[TopicPartition]) -> None:
     """Raise Failure if `unread` lists any partitions: --to-current needs an existing start offset."""
     if unread:
-        partitions = few_of([unknown.item_name(partition) for partition in unread])
+        partitions = few_of([item_errors.item_name(partition) for partition in unread])
         advice = "It has not consumed these partitions yet: use --to-earliest, --to-latest or --to-offset."
         raise Failure(f"Share group '{name}' has no start offset in {partitions}", advice)
 

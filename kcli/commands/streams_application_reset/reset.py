@@ -8,9 +8,9 @@ from typing import NamedTuple
 from kcli.changes.execution import NoPrompt, execute_change, raise_first_error
 from kcli.changes.resources import TopicIds
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.groups import EMPTY, STREAMS_TYPE, CommittedOffset, Group
-from kcli.command_line import confirmation, prompts, unknown
+from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_application_reset import new_offsets, plan
 from kcli.commands.streams_application_reset.new_offsets import Offsets
@@ -138,7 +138,7 @@ def _other_owners(
             " ".join(filter(None, advice)),
         )
     elif missing:
-        reasons = "; ".join(unknown.error_lines(plan_groups.incomplete_list_errors(missing)))
+        reasons = "; ".join(item_errors.error_lines(plan_groups.incomplete_list_errors(missing)))
         uncertain = Failure(
             "Some of these topics may belong to other applications, because not all groups could be listed: "
             f"{few_of(internal)}",

@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
+from kcli.client.model import item_errors
 from kcli.client.model.groups import DEAD, EMPTY
 from kcli.client.model.streams import StreamsGroup, StreamsProgress
-from kcli.command_line import unknown
 from kcli.commands.streams_groups import plan, render, topologies
 from kcli.groups import lookup, overview
 from kcli.groups.list_by_state import list_by_state
@@ -42,17 +42,17 @@ def describe(admin: Admin, request: DescribeRequest, presentation: Presentation)
         else:
             text.append((render.members if request.members else render.state)(described, verbose=request.verbose))
         data.append(render.group_data(described, progress))
-    document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
-    return Report("".join(text), document, unknown.error_lines(failed))
+    document = {"action": "describe", "groups": data, "failed": item_errors.errors_data(failed)}
+    return Report("".join(text), document, item_errors.error_lines(failed))
 
 
 def _describe_topologies(admin: Admin, names: Sequence[str], failed: lookup.Failed) -> Report:
     groups = describe_groups(admin, names, failed, with_description=True).values()
     text = "".join(topologies.topology(group) for group in groups)
     data = [render.group_data(group, None) | topologies.topology_data(group) for group in groups]
-    document = {"action": "describe", "groups": data, "failed": unknown.errors_data(failed)}
+    document = {"action": "describe", "groups": data, "failed": item_errors.errors_data(failed)}
     is_complete = all(group.description for group in groups)
-    return Report(text, document, unknown.error_lines(failed), failed=not is_complete)
+    return Report(text, document, item_errors.error_lines(failed), failed=not is_complete)
 
 
 def describe_groups(

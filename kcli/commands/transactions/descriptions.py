@@ -3,9 +3,9 @@
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.clock import wall_clock_ms
-from kcli.command_line import argparse4j, options, unknown
+from kcli.command_line import argparse4j, options
 from kcli.command_line.option_types import Duration
 from kcli.commands.transactions import render
 from kcli.commands.transactions.queries import IDS, Failed, explain_failure, producers_of
@@ -35,7 +35,9 @@ def list_(admin: Admin, controllers: bool, duration_filter: int, transactional_i
             missing, longer_than_ms=duration_filter, pattern=transactional_id_pattern
         )
     failed = why_missing(missing, IDS)
-    return Report(render.listing(transactions), render.listing_data(transactions, failed), unknown.error_lines(failed))
+    return Report(
+        render.listing(transactions), render.listing_data(transactions, failed), item_errors.error_lines(failed)
+    )
 
 
 @click.command(

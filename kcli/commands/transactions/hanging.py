@@ -6,10 +6,10 @@ import click
 
 from kcli.access import hidden
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.transactions import Transaction, TransactionListing
 from kcli.clock import wall_clock_ms
-from kcli.command_line import argparse4j, options, unknown
+from kcli.command_line import argparse4j, options
 from kcli.command_line.option_types import INT, Duration
 from kcli.commands.transactions import render
 from kcli.commands.transactions.queries import IDS, Failed
@@ -75,7 +75,7 @@ def find_hanging(
     hanging = tuple(transaction for transaction in hanging if transaction not in uncertain)
     if hanging and hidden.may_hide_transactions(admin):
         print_message(f"{hidden.HIDDEN_TRANSACTIONS}, so these transactions may be active instead of hanging.")
-    return Report(render.hanging(hanging), render.hanging_data(hanging, failed), unknown.error_lines(failed))
+    return Report(render.hanging(hanging), render.hanging_data(hanging, failed), item_errors.error_lines(failed))
 
 
 def _describe_transactions(

@@ -2,9 +2,9 @@
 
 from collections.abc import Sequence
 
+from kcli.client.model import item_errors
+from kcli.client.model.item_errors import Failed
 from kcli.client.model.transactions import ActiveProducer, HangingTransaction, Transaction, TransactionListing
-from kcli.command_line import unknown
-from kcli.command_line.unknown import Failed
 
 NONE = "None"
 
@@ -35,7 +35,7 @@ def listing_data(transactions: Sequence[TransactionListing], failed: Failed) -> 
             }
             for transaction in transactions
         ],
-        "failed": unknown.errors_data(failed),
+        "failed": item_errors.errors_data(failed),
     }
 
 
@@ -120,7 +120,7 @@ def hanging_data(transactions: Sequence[HangingTransaction], failed: Failed) -> 
             }
             for transaction in transactions
         ],
-        "failed": unknown.errors_data(failed),
+        "failed": item_errors.errors_data(failed),
     }
 
 

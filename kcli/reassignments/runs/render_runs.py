@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
+from kcli.client.model.item_errors import without_java_object
 from kcli.client.model.moves import PlanProgress
-from kcli.command_line.unknown import without_java_object
 from kcli.errors import BrokerError, few_of
 from kcli.reassignments.model import ReplicaMove
 from kcli.reassignments.render import amount_to_copy

@@ -4,9 +4,8 @@ from collections import Counter
 from collections.abc import Mapping
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.results import broker_errors, successes
-from kcli.command_line import unknown
 from kcli.commands.topics.traffic import batches
 from kcli.commands.topics.traffic.batches import BatchStatistics, SentBatch
 from kcli.commands.topics.traffic.rates import TopicTraffic
@@ -41,7 +40,7 @@ def query_batches(
     }
     for (topic, index), fetched_batches in fetched.items():
         statistics[topic].add(index, fetched_batches)
-    return statistics, tuple(f"Cannot read {line}" for line in unknown.error_lines(reader.failed))
+    return statistics, tuple(f"Cannot read {line}" for line in item_errors.error_lines(reader.failed))
 
 
 class _Reader:

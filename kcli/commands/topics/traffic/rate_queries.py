@@ -5,12 +5,11 @@ from typing import NamedTuple
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigResource, Topic, TopicPartition
+from kcli.client.model import ConfigResource, Topic, TopicPartition, item_errors
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.offsets import LogPosition, Lookup
 from kcli.client.model.results import broker_errors, successes
 from kcli.clock import wall_clock_ms
-from kcli.command_line import unknown
 from kcli.commands.topics.sizes import leader_bytes, positions, with_leaders
 from kcli.commands.topics.traffic import rates
 from kcli.commands.topics.traffic.rates import Log, LogSample, Period, Rates, Storage, TopicTraffic
@@ -63,7 +62,7 @@ def query_traffic(admin: Admin, described: Collection[Topic], since_ms: int) -> 
         partitions = dict.fromkeys(indexes[topic], Rates()) | rates.topic_rates(topic_logs, covered, sample_ms)
         is_shortened = covered.start_ms > period.start_ms + period.slack_ms
         topics[topic] = TopicTraffic(covered, is_shortened, partitions, topic_logs)
-    failures = (*unknown.error_lines(real_failures(admin, failed)), *unknown.unread_configs(config_errors))
+    failures = (*item_errors.error_lines(real_failures(admin, failed)), *item_errors.unread_configs(config_errors))
     return Traffic(period, topics, failures)
 
 

@@ -1,7 +1,6 @@
 """Errors of many partitions, groups or brokers are reported in few lines."""
 
-from kcli.client.model import TopicPartition
-from kcli.command_line import unknown
+from kcli.client.model import TopicPartition, item_errors
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 
@@ -10,7 +9,7 @@ def test_partitions_with_the_same_error_are_reported_as_five_names_and_a_count()
     failed = {TopicPartition("orders", index): BrokerError(5) for index in range(20_000)} | {
         TopicPartition("gone", 0): BrokerError(3)
     }
-    assert unknown.error_lines(failed) == (
+    assert item_errors.error_lines(failed) == (
         "orders-0, orders-1, orders-2, orders-3, orders-4 and 19995 more: no leader",
         "gone-0: does not exist",
     )
@@ -22,8 +21,8 @@ def test_errors_whose_messages_differ_only_in_the_group_name_are_printed_on_one_
         "g": BrokerError(69, "Group g not found."),
         "h": BrokerError(69, "Group h not found."),
     }
-    assert unknown.error_lines(failed) == ("t-0: Broker 2 closed the connection", "g, h: no such group")
-    assert unknown.errors_data(failed)[1] == {
+    assert item_errors.error_lines(failed) == ("t-0: Broker 2 closed the connection", "g, h: no such group")
+    assert item_errors.errors_data(failed)[1] == {
         "broker": None,
         "group": "g",
         "topic": None,
@@ -36,4 +35,4 @@ def test_errors_whose_messages_differ_only_in_the_group_name_are_printed_on_one_
 def test_authorization_error_is_printed_without_the_brokers_dump_of_the_request() -> None:
     message = "Request Request(processor={}, listenerName=ListenerName(A), buffer=null) needs DESCRIBE permission."
     failed = {broker: BrokerError(ErrorCode.CLUSTER_AUTHORIZATION_FAILED, message.format(broker)) for broker in (1, 2)}
-    assert unknown.error_lines(failed) == ("broker 1, broker 2: The request needs DESCRIBE permission",)
+    assert item_errors.error_lines(failed) == ("broker 1, broker 2: The request needs DESCRIBE permission",)

@@ -16,7 +16,7 @@ MAX_CHARACTERS = 2_000
 SEARCH_LIMIT_S = 10
 
 
-class ReleasedRoutes:
+class ScriptRoutes:
     """One cluster's HTTP endpoints for scripts. `allows_changes` is --allow-changes."""
 
     def __init__(self, endpoints: Endpoints, *, allows_changes: bool) -> None:
