@@ -9,9 +9,9 @@ import subprocess
 import sys
 
 from benchmarks import parts
-from benchmarks.bench import Unavailable
-from benchmarks.measures import machine
 from benchmarks.parts import say
+from benchmarks.support.measures import machine
+from benchmarks.support.rounds import Unavailable
 from kcli.perf.workers import warn_of_interpreted_kernels
 from tests.support.apache_kafka import kafka
 

@@ -7,8 +7,8 @@ from functools import cache, partial
 from random import Random
 from typing import NamedTuple
 
-from benchmarks.bench import Bench
-from benchmarks.stock import JavaProgram
+from benchmarks.support.rounds import Bench
+from benchmarks.support.stock_kafka import JavaProgram
 
 VALUE_COUNT = 10_000
 KEY_COUNT = 100_000

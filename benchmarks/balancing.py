@@ -6,7 +6,7 @@ Kafka has no such planner, so the rows have no comparison.
 from collections.abc import Iterator
 from time import process_time
 
-from benchmarks.bench import Bench, Row, Table
+from benchmarks.support.rounds import Bench, Row, Table
 from kcli.reassignments.planner.balancing import balance
 from tests.support.sample_data.uneven_clusters import GOAL, MIXED_DISKS_GOAL, balance_of, copied_share, uneven_cluster
 

@@ -6,8 +6,8 @@ from functools import partial
 from typing import NamedTuple
 
 from benchmarks.applications import Applications, Load
-from benchmarks.bench import Bench, Row, Table
-from benchmarks.cpu_time import CpuTime, compare, measuring
+from benchmarks.support.cpu_time import CpuTime, compare, measuring
+from benchmarks.support.rounds import Bench, Row, Table
 from tests.support.servers.nodes import Node
 from tests.support.workloads.clients import create_topic
 

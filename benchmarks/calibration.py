@@ -17,10 +17,11 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from benchmarks import known_link, tools
+from benchmarks import known_link
 from benchmarks.parts import say
-from benchmarks.stock import WarmTools
-from benchmarks.tools import Measurement, Tool
+from benchmarks.support import perf_tools
+from benchmarks.support.perf_tools import Measurement, Tool
+from benchmarks.support.stock_kafka import WarmTools
 from tests.support.apache_kafka import kafka
 from tests.support.servers.broker import Broker
 from tests.support.servers.link import Link
@@ -91,7 +92,7 @@ class Producer:
         """Return the records per second of a run without a limit."""
         records = 2 * round_trips * RECORDS_IN_FLIGHT * self._load.partitions
         result = self._produce(records, {"buffer.memory": BUFFER_BYTES * self._load.partitions})
-        return tools.with_backlog(result, records).records_per_s
+        return perf_tools.with_backlog(result, records).records_per_s
 
     def measure(self, capacity: float, share: float, round_trips: int) -> Figures:
         throughput = round(capacity * share)
@@ -104,7 +105,7 @@ class Producer:
     def _produce(self, records: int, configs: dict[str, object], **pace: int) -> Measurement:
         configs = configs | {"linger.ms": LINGER_MS, "compression.type": self._load.codec}
         payload = ("--record-size", "1000", *self._load.options)
-        return tools.produce(self._tool, self._address, self._topic, records, configs, payload=payload, **pace)
+        return perf_tools.produce(self._tool, self._address, self._topic, records, configs, payload=payload, **pace)
 
     def _stored_bytes(self) -> int:
         return sum(path.stat().st_size for path in self._node.data.glob(f"{self._topic}-*/*.log"))
@@ -114,7 +115,7 @@ def calibrate(node: Node, address: str, shares: Sequence[float], round_trips: in
     """Run both tools side by side, at each share of the capacity."""
     comparisons = []
     with closing(WarmTools()) as jvm, ThreadPoolExecutor() as pool:
-        ours, theirs = (Producer(tool, node, address, load) for tool in (tools.ours, jvm))
+        ours, theirs = (Producer(tool, node, address, load) for tool in (perf_tools.ours, jvm))
         capacity = theirs.capacity(round_trips)
         for share in shares:
             runs = [pool.submit(producer.measure, capacity, share, round_trips) for producer in (ours, theirs)]

@@ -4,9 +4,9 @@ import json
 from collections.abc import Iterator
 from functools import partial
 
-from benchmarks import tools
-from benchmarks.bench import Bench, Row, Table, in_turn
-from benchmarks.measures import WAIT_S, run_time_s
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import WAIT_S, run_time_s
+from benchmarks.support.rounds import Bench, Row, Table, in_turn
 from tests.support.workloads.clients import create_topic, librdkafka_admin, rdkafka
 
 MANY_TOPICS = 1000
@@ -19,7 +19,7 @@ def commands(bench: Bench) -> Iterator[Row]:
     def compare(line: str, *further_args: str, topics: str = "1 topic") -> Row:
         args = (*line.split(), *further_args, "--bootstrap-server", bootstrap)
         figures = in_turn(
-            bench.rounds, partial(run_time_s, tools.ours(*args)), partial(run_time_s, tools.theirs(*args))
+            bench.rounds, partial(run_time_s, perf_tools.ours(*args)), partial(run_time_s, perf_tools.theirs(*args))
         )
         return Row(f"Run time of `{line}`, {topics}", "s", figures, table=Table.TOOLS)
 

@@ -5,11 +5,12 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import cycle, islice
 
-from benchmarks import kcat, tools
+from benchmarks import kcat
 from benchmarks.applications import json_values
-from benchmarks.bench import Bench, Row, Table, in_turn
-from benchmarks.measures import output
 from benchmarks.search import BATCH_RECORDS, PARTITIONS, fill
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import output
+from benchmarks.support.rounds import Bench, Row, Table, in_turn
 from tests.support.workloads.clients import create_topic
 
 RECORDS = 200_000
@@ -23,7 +24,7 @@ def small_batches(bench: Bench) -> Iterator[Row]:
     fill(bootstrap, source, list(islice(cycle(json_values()), count)), compression="none")
 
     def ours(destination: str) -> list[str]:
-        return tools.ours("copy", source, "--to-topic", destination, "--yes", "-b", bootstrap)
+        return perf_tools.ours("copy", source, "--to-topic", destination, "--yes", "-b", bootstrap)
 
     def theirs(destination: str) -> list[str]:
         command = ["kcat", "-q", "-b", bootstrap, "-K:"]
@@ -35,7 +36,7 @@ def small_batches(bench: Bench) -> Iterator[Row]:
     def copy(command: Callable[[str], Sequence[str]]) -> float:
         destination = create_topic(bootstrap, partitions=PARTITIONS)
         _, cpu_s = output(command(destination))
-        assert tools.stored_records(bootstrap, destination) == count, "not all records were copied"
+        assert perf_tools.stored_records(bootstrap, destination) == count, "not all records were copied"
         return cpu_s
 
     figures = in_turn(bench.rounds, partial(copy, ours), partial(copy, theirs))

@@ -13,12 +13,12 @@ from statistics import median, quantiles
 from time import sleep
 from typing import NamedTuple
 
-from benchmarks import tools
-from benchmarks.bench import QUICK_DELETION
-from benchmarks.loads import BATCHES, RECORD_BYTES, topic
-from benchmarks.measures import fetch
 from benchmarks.parts import say
-from benchmarks.trio import Trio
+from benchmarks.support import perf_tools
+from benchmarks.support.loads import BATCHES, RECORD_BYTES, topic
+from benchmarks.support.measures import fetch
+from benchmarks.support.rounds import QUICK_DELETION
+from benchmarks.support.three_nodes import Trio
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import Node
 from tests.support.workloads.clients import create_topic
@@ -65,14 +65,14 @@ def write(cluster: Cluster, scale: float) -> Figures:
     for label, configs in BATCHES.items():
         with topic(cluster.nodes[0], replicas=replicas) as name:
             start = cluster.cpu_s
-            tools.produce(tools.ours, cluster.bootstrap, name, count, {**configs, "acks": acks})
+            perf_tools.produce(perf_tools.ours, cluster.bootstrap, name, count, {**configs, "acks": acks})
             figures[f"produce, {label}, {replicas} replicas: CPU s/GB"] = (cluster.cpu_s - start) / _gb(count)
     return figures
 
 
 def fill(cluster: Cluster, scale: float) -> None:
     cluster.create(TO_READ)
-    tools.produce(tools.ours, cluster.bootstrap, TO_READ, int(READ * scale), BATCHES["16 KB batches"])
+    perf_tools.produce(perf_tools.ours, cluster.bootstrap, TO_READ, int(READ * scale), BATCHES["16 KB batches"])
 
 
 def read(cluster: Cluster, scale: float) -> Figures:
@@ -87,7 +87,10 @@ def read(cluster: Cluster, scale: float) -> Figures:
 
 
 def _ours(cluster: Cluster, count: int) -> float:
-    return count / tools.consume(tools.ours, cluster.bootstrap, TO_READ, count, tools.COUNT_ONLY).records_per_s
+    return (
+        count
+        / perf_tools.consume(perf_tools.ours, cluster.bootstrap, TO_READ, count, perf_tools.COUNT_ONLY).records_per_s
+    )
 
 
 def _librdkafka(cluster: Cluster, count: int) -> float:

@@ -11,8 +11,8 @@ from time import monotonic
 
 from confluent_kafka import Consumer
 
-from benchmarks.bench import Bench, Row, Table, in_turn
-from benchmarks.stock import StockKafka
+from benchmarks.support.rounds import Bench, Row, Table, in_turn
+from benchmarks.support.stock_kafka import StockKafka
 from kcli.testing import Cluster
 from tests.support.workloads.clients import WAIT_S, produce
 

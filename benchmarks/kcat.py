@@ -4,10 +4,10 @@ import shutil
 from collections.abc import Iterator
 from functools import partial
 
-from benchmarks import tools
-from benchmarks.bench import Bench, Row, Table, Unavailable, in_turn
 from benchmarks.commands import PARTITIONS
-from benchmarks.measures import output, run_time_s
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import output, run_time_s
+from benchmarks.support.rounds import Bench, Row, Table, Unavailable, in_turn
 from tests.support.workloads.clients import create_topic, produce
 
 
@@ -28,6 +28,6 @@ def run_times(bench: Bench) -> Iterator[Row]:
         "`consume` and `kcat -C`, 1 record": (f"consume {topic} -n 1", f"-C -t {topic} -o beginning -c 1"),
     }
     for what, (our_line, kcat_line) in cases.items():
-        ours = partial(run_time_s, tools.ours(*our_line.split(), "-b", bootstrap))
+        ours = partial(run_time_s, perf_tools.ours(*our_line.split(), "-b", bootstrap))
         theirs = partial(run_time_s, ["kcat", *kcat_line.split(), "-b", bootstrap])
         yield Row(f"Run time of {what}", "s", in_turn(bench.rounds, ours, theirs), table=Table.KCAT)

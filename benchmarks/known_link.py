@@ -14,9 +14,9 @@ from contextlib import ExitStack
 from pathlib import Path
 from typing import NamedTuple
 
-from benchmarks import tools
-from benchmarks.measures import output
 from benchmarks.parts import say
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import output
 from tests.support.servers.broker import Broker
 from tests.support.servers.link import Link
 from tests.support.workloads.clients import create_topic
@@ -94,13 +94,13 @@ def _run(case: Case) -> subprocess.CompletedProcess[bytes]:
         create_topic(node.bootstrap, TOPIC)
         if case.line.startswith("share"):
             earliest = ("--group", "perf-share-consumer", "--add-config", "share.auto.offset.reset=earliest")
-            output(tools.ours("configs", "--alter", *earliest, "-b", node.bootstrap))
-        nearby = tools.ours("perf", "produce", TOPIC, *case.nearby.split(), "-b", node.bootstrap)
+            output(perf_tools.ours("configs", "--alter", *earliest, "-b", node.bootstrap))
+        nearby = perf_tools.ours("perf", "produce", TOPIC, *case.nearby.split(), "-b", node.bootstrap)
         if "--duration" in case.nearby:
             stack.callback(stack.enter_context(subprocess.Popen(nearby, stdout=subprocess.DEVNULL)).kill)
         elif case.nearby:
             output(nearby)
-        command = tools.ours(*case.line.split(), TOPIC, "-b", far_address, "--json")
+        command = perf_tools.ours(*case.line.split(), TOPIC, "-b", far_address, "--json")
         return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT_S, check=False)
 
 

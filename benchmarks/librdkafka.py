@@ -10,9 +10,8 @@ import subprocess
 from collections.abc import Iterator
 from functools import partial
 
-from benchmarks import tools
-from benchmarks.bench import Bench, Row, Table, Unavailable, in_turn
-from benchmarks.loads import (
+from benchmarks.support import perf_tools
+from benchmarks.support.loads import (
     BATCHES,
     MIN_READ_RECORDS,
     RECORD_BYTES,
@@ -21,8 +20,9 @@ from benchmarks.loads import (
     throughput_row,
     topic,
 )
-from benchmarks.measures import level, output
-from benchmarks.tools import WARMUP_SHARE, Measurement
+from benchmarks.support.measures import level, output
+from benchmarks.support.perf_tools import WARMUP_SHARE, Measurement
+from benchmarks.support.rounds import Bench, Row, Table, Unavailable, in_turn
 
 PROGRAM = "rdkafka_performance"
 WRITTEN_RECORDS, READ_RECORDS = 250_000, 500_000
@@ -63,10 +63,10 @@ def _consume(bench: Bench, configs: Configs) -> tuple[list[Measurement], list[Me
     """Measure both tools reading the same topic, which is written with these configs."""
     with topic(bench.ours) as name:
         source = bench.ours.bootstrap, name, max(MIN_READ_RECORDS, bench.records(READ_RECORDS))
-        tools.produce(tools.ours, *source, configs)
+        perf_tools.produce(perf_tools.ours, *source, configs)
         level(0)
         theirs = partial(_run, *source, CONSUMER_CONFIGS, "-C", "-o", "beginning")
-        return in_turn(bench.rounds, partial(tools.consume_steadily, tools.ours, *source), theirs)
+        return in_turn(bench.rounds, partial(perf_tools.consume_steadily, perf_tools.ours, *source), theirs)
 
 
 def _produce(bench: Bench, configs: Configs) -> tuple[list[Measurement], list[Measurement]]:
@@ -76,7 +76,7 @@ def _produce(bench: Bench, configs: Configs) -> tuple[list[Measurement], list[Me
         with topic(bench.ours) as name:
             return _run(bench.ours.bootstrap, name, records, configs, "-P", "-s", str(RECORD_BYTES))
 
-    ours = partial(produce_to_new_topic, tools.ours, bench.ours, records, configs)
+    ours = partial(produce_to_new_topic, perf_tools.ours, bench.ours, records, configs)
     return in_turn(bench.rounds, ours, theirs, written=records * RECORD_BYTES)
 
 

@@ -9,9 +9,9 @@ import tempfile
 from collections import Counter
 from pathlib import Path
 
-from benchmarks import tools
-from benchmarks.measures import output
 from benchmarks.parts import say
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import output
 from tests.support.servers.broker import Broker
 
 RATES = (20, 1_000, 50_000)
@@ -25,7 +25,7 @@ def produce(bootstrap: str, directory: Path, rate: int, count: int) -> tuple[lis
     """Produce a file. Return the times at which the broker has appended its records, and the producer's CPU seconds."""
 
     def kcli_command(line: str) -> list[str]:
-        return tools.ours(*line.split(), "-b", bootstrap)
+        return perf_tools.ours(*line.split(), "-b", bootstrap)
 
     topic = f"paced-{rate}"
     path = directory / f"{topic}.txt"

@@ -15,9 +15,9 @@ from contextlib import suppress
 from time import monotonic, strftime
 
 from benchmarks import kcat, librdkafka, parts, tables
-from benchmarks.bench import Unavailable
-from benchmarks.measures import machine
 from benchmarks.parts import say
+from benchmarks.support.measures import machine
+from benchmarks.support.rounds import Unavailable
 from benchmarks.tables import Line, PartResult, Results, Run
 from tests.support import ROOT
 from tests.support.apache_kafka import kafka

@@ -25,7 +25,7 @@ from benchmarks import (
     typed_records,
     wide_topic,
 )
-from benchmarks.bench import Bench, Row, Section
+from benchmarks.support.rounds import Bench, Row, Section
 
 # A part that yields no row for this long is stuck.
 ROW_TIMEOUT_S = 600

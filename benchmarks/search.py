@@ -9,10 +9,11 @@ from random import Random
 
 from confluent_kafka import Producer
 
-from benchmarks import kcat, tools
+from benchmarks import kcat
 from benchmarks.applications import KEY_COUNT, json_values
-from benchmarks.bench import Bench, Row, Table, in_turn
-from benchmarks.measures import WAIT_S, output
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import WAIT_S, output
+from benchmarks.support.rounds import Bench, Row, Table, in_turn
 from tests.support.workloads.clients import create_topic
 
 RECORDS = 300_000
@@ -29,7 +30,7 @@ def small_batches(bench: Bench) -> Iterator[Row]:
     fill(bootstrap, topic, values, compression="lz4")
     text = json.loads(values[0])["payment_id"]
     matches = sum(text in value for value in values)
-    ours = tools.ours(
+    ours = perf_tools.ours(
         "consume", topic, "-b", bootstrap, "--from-beginning", "--until", "latest", "--grep", text, *FIELDS
     )
     configs = ("-X", "check.crcs=true", "-X", f"queued.min.messages={RECORDS}")

@@ -3,8 +3,8 @@
 import sys
 from collections.abc import Iterator
 
-from benchmarks.bench import Bench, Row, Table, in_turn
-from benchmarks.measures import run_time_s
+from benchmarks.support.measures import run_time_s
+from benchmarks.support.rounds import Bench, Row, Table, in_turn
 from tests.support.workloads.clients import create_topic
 
 RECORD = b'{"id":%d,"status":"s%d","amount":%d.5,"customer":{"name":"customer-%d","country":"DE"}}\n'

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from statistics import median
 from typing import NamedTuple, Self
 
-from benchmarks.bench import Row, Table
+from benchmarks.support.rounds import Row, Table
 
 # A generated block begins with a comment that gives its name.
 BLOCK = re.compile(r"(<!-- bench-page: (?!end )(\w+) -->\n).*?(<!-- bench-page: end -->)", re.DOTALL)

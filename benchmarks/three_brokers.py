@@ -4,14 +4,15 @@ from collections.abc import Iterator
 from contextlib import closing
 from functools import partial
 
-from benchmarks import broker_cpu, tools
+from benchmarks import broker_cpu
 from benchmarks.applications import Applications, Load
-from benchmarks.bench import QUICK_DELETION, Bench, Row, Table, in_turn
 from benchmarks.broker_cpu import Case
-from benchmarks.cpu_time import NOT_WARM, CpuTime, measuring, warm_up
-from benchmarks.loads import RECORD_BYTES, produce_to_new_topic, throughput_row
-from benchmarks.stock import StockKafka, WarmTools
-from benchmarks.trio import NODES, Trio
+from benchmarks.support import perf_tools
+from benchmarks.support.cpu_time import NOT_WARM, CpuTime, measuring, warm_up
+from benchmarks.support.loads import RECORD_BYTES, produce_to_new_topic, throughput_row
+from benchmarks.support.rounds import QUICK_DELETION, Bench, Row, Table, in_turn
+from benchmarks.support.stock_kafka import StockKafka, WarmTools
+from benchmarks.support.three_nodes import NODES, Trio
 from tests.support.servers.broker import Broker
 
 RECORDS = 200_000
@@ -38,7 +39,7 @@ def three_brokers(bench: Bench) -> Iterator[Row]:
 def _throughput(bench: Bench, ours: Trio, theirs: Trio) -> Row:
     records = bench.records(RECORDS)
     with closing(WarmTools()) as jvm:
-        with_kcli = partial(produce_to_new_topic, tools.ours, ours.nodes[0], records, replicas=NODES)
+        with_kcli = partial(produce_to_new_topic, perf_tools.ours, ours.nodes[0], records, replicas=NODES)
         with_kafka = partial(produce_to_new_topic, jvm, theirs.nodes[0], records, replicas=NODES)
 
         def kafkas_cpu_time() -> CpuTime:

@@ -7,12 +7,19 @@ from collections.abc import Iterator
 from contextlib import closing
 from functools import partial
 
-from benchmarks import tools
-from benchmarks.bench import Bench, Row, Table, figures_of, in_turn, in_turns
-from benchmarks.loads import DEFAULTS, MIN_READ_RECORDS, RECORD_BYTES, produce_to_new_topic, throughput_row, topic
-from benchmarks.measures import level, resident_mb
-from benchmarks.stock import WarmTools
-from benchmarks.tools import Measurement
+from benchmarks.support import perf_tools
+from benchmarks.support.loads import (
+    DEFAULTS,
+    MIN_READ_RECORDS,
+    RECORD_BYTES,
+    produce_to_new_topic,
+    throughput_row,
+    topic,
+)
+from benchmarks.support.measures import level, resident_mb
+from benchmarks.support.perf_tools import Measurement
+from benchmarks.support.rounds import Bench, Row, Table, figures_of, in_turn, in_turns
+from benchmarks.support.stock_kafka import WarmTools
 from tests.support.servers.nodes import Node
 
 RECORDS = 400_000
@@ -38,8 +45,8 @@ def throughput(bench: Bench) -> Iterator[Row]:
 def _produce(bench: Bench, warm_jvm: WarmTools) -> Iterator[Row]:
     records = bench.records(RECORDS)
     sides = {
-        "our tool": partial(produce_to_new_topic, tools.ours, bench.theirs, records),
-        "new JVM": partial(produce_to_new_topic, tools.theirs, bench.theirs, records),
+        "our tool": partial(produce_to_new_topic, perf_tools.ours, bench.theirs, records),
+        "new JVM": partial(produce_to_new_topic, perf_tools.theirs, bench.theirs, records),
         "Kafka": partial(produce_to_new_topic, warm_jvm, bench.theirs, records),
         "our broker": partial(produce_to_new_topic, warm_jvm, bench.ours, records),
     }
@@ -70,11 +77,11 @@ def _consume(bench: Bench, warm_jvm: WarmTools) -> Iterator[Row]:
         on_ours = bench.ours.bootstrap, our_topic, records
         on_kafka = bench.theirs.bootstrap, kafkas_topic, records
         for source in (on_ours, on_kafka):
-            tools.produce(tools.ours, *source, DEFAULTS)
+            perf_tools.produce(perf_tools.ours, *source, DEFAULTS)
         sides = {
-            "our tool": partial(tools.consume_steadily, tools.ours, *on_kafka, tools.NO_CRC_CHECKS),
-            "Kafka": partial(tools.consume_steadily, warm_jvm, *on_kafka),
-            "our broker": partial(tools.consume_steadily, warm_jvm, *on_ours),
+            "our tool": partial(perf_tools.consume_steadily, perf_tools.ours, *on_kafka, perf_tools.NO_CRC_CHECKS),
+            "Kafka": partial(perf_tools.consume_steadily, warm_jvm, *on_kafka),
+            "our broker": partial(perf_tools.consume_steadily, warm_jvm, *on_ours),
         }
         in_turn(WARM_UPS, sides["our broker"], sides["Kafka"])
         level(0)
@@ -89,7 +96,7 @@ def _consume(bench: Bench, warm_jvm: WarmTools) -> Iterator[Row]:
 def _latency(bench: Bench, warm_jvm: WarmTools) -> Row:
     def paced(node: Node) -> Measurement:
         with topic(node) as name:
-            return tools.produce(
+            return perf_tools.produce(
                 warm_jvm, node.bootstrap, name, bench.records(PACE * PACED_S), DEFAULTS, throughput=PACE
             )
 

@@ -15,11 +15,11 @@ from random import Random
 from typing import NamedTuple
 
 from benchmarks.applications import KEY_COUNT, Applications, Load, json_values
-from benchmarks.bench import Bench, Row, Table
-from benchmarks.cpu_time import CpuTime, compare, measuring
-from benchmarks.measures import output
-from benchmarks.stock import WarmTools
-from benchmarks.tools import NO_CRC_CHECKS, ours
+from benchmarks.support.cpu_time import CpuTime, compare, measuring
+from benchmarks.support.measures import output
+from benchmarks.support.perf_tools import NO_CRC_CHECKS, ours
+from benchmarks.support.rounds import Bench, Row, Table
+from benchmarks.support.stock_kafka import WarmTools
 from tests.support.workloads.clients import create_topic
 
 RECORDS, FEW_RECORDS = 200_000, 100

@@ -7,17 +7,17 @@ from functools import partial
 from itertools import cycle, islice
 from pathlib import Path
 
-from benchmarks import tools
 from benchmarks.applications import json_values
-from benchmarks.bench import QUICK_DELETION, Bench, Row, Table, in_turn
-from benchmarks.measures import output
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import output
+from benchmarks.support.rounds import QUICK_DELETION, Bench, Row, Table, in_turn
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import HOST
 from tests.support.waiting import free_port
 from tests.support.workloads.clients import create_topic
 
 RECORDS = 50_000
-PEER = Path(__file__).with_name("confluent_producer.py")
+PEER = Path(__file__).with_name("support") / "confluent_producer.py"
 PROTO = """syntax = "proto3";
 message Payment {
   message Amount { int64 cents = 1; string currency = 2; }
@@ -73,11 +73,13 @@ def producers(bench: Bench) -> Iterator[Row]:
     for name, schema_file in {"Protobuf": proto_file, "JSON Schema": json_file}.items():
         topic = create_topic(bootstrap)
         subject = f"{topic}-value"
-        output(tools.ours("schemas", "register", subject, str(schema_file), "--schema-registry", registry, "--yes"))
-        ours = tools.ours(
+        output(
+            perf_tools.ours("schemas", "register", subject, str(schema_file), "--schema-registry", registry, "--yes")
+        )
+        ours = perf_tools.ours(
             "produce", topic, "-b", bootstrap, "--schema", subject, "-X", f"schema.registry.url={registry}"
         )
         theirs = [sys.executable, str(PEER), bootstrap, registry, topic, str(schema_file)]
         figures = in_turn(bench.rounds, partial(produce, ours), partial(produce, theirs))
-        assert tools.stored_records(bootstrap, topic) == 2 * bench.rounds * count, "not all records were stored"
+        assert perf_tools.stored_records(bootstrap, topic) == 2 * bench.rounds * count, "not all records were stored"
         yield Row(f"`produce` with {name}, {count:,} records", "s", figures, table=Table.TYPED_RECORDS)

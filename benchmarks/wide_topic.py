@@ -6,10 +6,11 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from uuid import uuid4
 
-from benchmarks import kcat, tools
-from benchmarks.bench import Bench, Row, Table, in_turn
-from benchmarks.measures import output
-from benchmarks.mock_cluster import mock_cluster
+from benchmarks import kcat
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import output
+from benchmarks.support.mock_cluster import mock_cluster
+from benchmarks.support.rounds import Bench, Row, Table, in_turn
 
 BROKERS = 48
 MIN_BROKERS = 4
@@ -31,7 +32,7 @@ def consoles(bench: Bench) -> Iterator[Row]:
     lines.write_text("".join(f"key{number}:{number:0{VALUE_BYTES}}\n" for number in range(records)))
 
     def kcli_command(line: str) -> list[str]:
-        return tools.ours(*line.split(), "-b", bootstrap)
+        return perf_tools.ours(*line.split(), "-b", bootstrap)
 
     def kcat_command(line: str) -> list[str]:
         return ["kcat", "-q", "-b", bootstrap, *line.split()]
@@ -62,7 +63,7 @@ def consoles(bench: Bench) -> Iterator[Row]:
         f"-P -t {PRODUCED_TOPIC} -K: -X linger.ms=1000 -X queue.buffering.max.messages={records}"
     )
     figures = in_turn(bench.rounds, lambda: output(piped(our_producer))[1], lambda: output(piped(kcat_producer))[1])
-    stored = tools.stored_records(bootstrap, PRODUCED_TOPIC)
+    stored = perf_tools.stored_records(bootstrap, PRODUCED_TOPIC)
     assert stored == 2 * bench.rounds * records, f"the producers have stored {stored} records"
     yield Row("`produce` with keys, from a pipe", "s", figures, table=Table.WIDE_TOPIC)
 

@@ -1,7 +1,7 @@
 """The tables that `make bench-page` writes from the results of its runs."""
 
-from benchmarks.bench import Row, Table
 from benchmarks.page import PAGE, published_results
+from benchmarks.support.rounds import Row, Table
 from benchmarks.tables import BLOCK, Line, PartResult, Results, Run, blocks, fill, from_json, to_json
 
 AHEAD = Row("produced", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, table=Table.BROKER)

@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-from benchmarks.bench import Bench, Row, Table, in_turns
+from benchmarks.support.rounds import Bench, Row, Table, in_turns
 
 # A JVM is warm when its compiler takes less than this share of its CPU time.
 MAX_COMPILER_SHARE = 0.15

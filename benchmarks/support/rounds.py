@@ -11,8 +11,8 @@ from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
-from benchmarks.measures import level
-from benchmarks.stock import StockKafka
+from benchmarks.support.measures import level
+from benchmarks.support.stock_kafka import StockKafka
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import Node
 

@@ -11,8 +11,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import NamedTuple
 
-from benchmarks.measures import output
-from benchmarks.stock import WarmTools, tool_command
+from benchmarks.support.measures import output
+from benchmarks.support.stock_kafka import WarmTools, tool_command
 
 WARMUP_SHARE = 3  # the warm-up is 1/WARMUP_SHARE of the records
 COUNT_ONLY = ("--count-only",)  # kcli only: measures the broker, not the consumer

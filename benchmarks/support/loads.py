@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
-from benchmarks import tools
-from benchmarks.bench import Row, Table, figures_of
-from benchmarks.measures import WAIT_S
-from benchmarks.tools import Measurement, Tool
+from benchmarks.support import perf_tools
+from benchmarks.support.measures import WAIT_S
+from benchmarks.support.perf_tools import Measurement, Tool
+from benchmarks.support.rounds import Row, Table, figures_of
 from tests.support.servers.nodes import Node
 from tests.support.waiting import until
 from tests.support.workloads.clients import create_topic, librdkafka_admin, produce
@@ -48,8 +48,8 @@ def produce_to_new_topic(
     replicas: int = 1,
 ) -> Measurement:
     with topic(node, partitions, replicas) as name:
-        result = tools.produce(tool, node.bootstrap, name, records, configs, payload=("--record-size", str(size)))
-    return tools.with_backlog(result, records)
+        result = perf_tools.produce(tool, node.bootstrap, name, records, configs, payload=("--record-size", str(size)))
+    return perf_tools.with_backlog(result, records)
 
 
 def throughput_row(what: str, table: Table, ours: Sequence[Measurement], theirs: Sequence[Measurement]) -> Row:

@@ -8,7 +8,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from benchmarks.measures import cpu_s
+from benchmarks.support.measures import cpu_s
 from tests.support.apache_kafka import kafka
 
 JVM = (
