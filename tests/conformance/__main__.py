@@ -16,7 +16,7 @@ from time import monotonic
 
 from confluent_kafka import KafkaException
 
-from tests.conformance import (
+from tests.conformance.campaign import (
     ceilings,
     checks,
     cloning,
@@ -36,7 +36,7 @@ from tests.conformance import (
     updates,
     walking,
 )
-from tests.conformance.checks import Bench, Skipped
+from tests.conformance.campaign.checks import Bench, Skipped
 from tests.support.apache_kafka.kafka import KafkaBroker, Unavailable
 from tests.support.servers.broker import Broker
 from tests.support.shards import add_shard_option

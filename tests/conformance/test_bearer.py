@@ -9,7 +9,7 @@ from pathlib import Path
 import confluent_kafka
 import pytest
 
-from tests.conformance.walking import SmallKafkaBroker
+from tests.conformance.campaign.walking import SmallKafkaBroker
 from tests.support.apache_kafka import kafka
 from tests.support.servers.authorization_server import CLIENT, SECRET, AuthorizationServer, authorization_server
 from tests.support.servers.broker import kcli

@@ -14,7 +14,7 @@ import confluent_kafka
 import pytest
 
 from kcli.clock import wall_clock_ms
-from tests.conformance.walking import SmallKafkaBroker
+from tests.conformance.campaign.walking import SmallKafkaBroker
 from tests.support.apache_kafka import kafka
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate

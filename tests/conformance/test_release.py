@@ -4,7 +4,7 @@ import struct
 from pathlib import Path
 from zipfile import ZipFile
 
-from tests.conformance.release import differences, texts_of_class
+from tests.conformance.campaign.release import differences, texts_of_class
 from tests.support.apache_kafka.message_schemas import FieldSchema, read_schemas
 
 SCHEMA = """// Apache Kafka's schemas begin with comments.

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.conformance import safe_moves
-from tests.conformance.safe_moves import Moved
-from tests.conformance.walking import SmallKafkaBroker
+from tests.conformance.campaign import safe_moves
+from tests.conformance.campaign.safe_moves import Moved
+from tests.conformance.campaign.walking import SmallKafkaBroker
 from tests.support.apache_kafka.kafka import KafkaBroker
 from tests.support.servers.nodes import SLOW_FENCING, Node
 

@@ -18,8 +18,8 @@ from tests.campaigns.last_release import differences, guides, plays, runs
 from tests.campaigns.last_release.differences import KINDS, Difference, Intended
 from tests.campaigns.last_release.lines import lines_of
 from tests.campaigns.last_release.versions import CHECKOUT, Version, parser_of
-from tests.conformance.checks import Skipped
-from tests.conformance.updates import LAST_RELEASE, RELEASES
+from tests.conformance.campaign.checks import Skipped
+from tests.conformance.campaign.updates import LAST_RELEASE, RELEASES
 from tests.support.running.new_machine import can_make_machines
 
 # `--sample` tries one in so many of the variants of the examples.

@@ -10,7 +10,7 @@ from tests.campaigns.last_release.guides import Transcript
 from tests.campaigns.last_release.outcomes import Outcome
 from tests.campaigns.last_release.runs import Recorder
 from tests.campaigns.last_release.versions import Caller, Line, Parse
-from tests.conformance.updates import LAST_RELEASE
+from tests.conformance.campaign.updates import LAST_RELEASE
 
 REJECTED = Parse(None, {}, "'true' is not a valid argument here", has_crashed=False)
 CRASHED = Parse(None, {}, "It crashes: KeyError('topic')", has_crashed=True)

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kcli.command_line.conventions import ALIASES, NESTED_COMMANDS
-from tests.conformance.updates import RELEASES, check_out
+from tests.conformance.campaign.updates import RELEASES, check_out
 from tests.support import ROOT
 
 CHECKOUT = "checkout"

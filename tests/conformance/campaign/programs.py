@@ -10,11 +10,12 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
-from tests.conformance.checks import Bench, Skipped
+from tests.conformance.campaign.checks import Bench, Skipped
+from tests.support import ROOT
 from tests.support.apache_kafka import kafka
 from tests.support.servers.nodes import Node
 
-SOURCES = Path(__file__).with_name("clients")
+SOURCES = ROOT / "tests/conformance/clients"
 BUILD_S, WALK_S = 900, 600
 
 

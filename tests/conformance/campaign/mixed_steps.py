@@ -2,9 +2,19 @@
 
 from collections.abc import Callable, Sequence
 
-from tests.conformance import mixed_logs, mixed_moves
-from tests.conformance.checks import Bench
-from tests.conformance.mixed import ARRANGEMENTS, MAX_BOUNCES, OURS, THEIRS, WAIT_S, Arrangement, Member, Mixed, Step
+from tests.conformance.campaign import mixed_logs, mixed_moves
+from tests.conformance.campaign.checks import Bench
+from tests.conformance.campaign.mixed import (
+    ARRANGEMENTS,
+    MAX_BOUNCES,
+    OURS,
+    THEIRS,
+    WAIT_S,
+    Arrangement,
+    Member,
+    Mixed,
+    Step,
+)
 from tests.support.waiting import until
 from tests.support.workloads.clients import consume, produce
 from tests.support.workloads.workload import Workload

@@ -13,7 +13,7 @@ from importlib.metadata import version
 from pathlib import Path
 from xml.etree import ElementTree
 
-from tests.conformance.checks import Bench, extract
+from tests.conformance.campaign.checks import Bench, extract
 from tests.support.apache_kafka import kafka
 from tests.support.servers.nodes import Node
 

@@ -5,18 +5,18 @@ They also check that correct Java and librdkafka applications survive random fau
 
 import subprocess
 from collections.abc import Iterable
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from confluent_kafka import Consumer, Producer
 
 from kcli.testing import Cluster
-from tests.conformance.checks import Bench
+from tests.conformance.campaign.checks import Bench
+from tests.support import ROOT
 from tests.support.apache_kafka import kafka
 from tests.support.waiting import until
 from tests.support.workloads.clients import consume, create_topic, produce
 
-PROGRAM = Path(__file__).with_name("clients") / "java" / "Faults.java"
+PROGRAM = ROOT / "tests/conformance/clients" / "java" / "Faults.java"
 END_S = 150
 SEED, LEADER_CHANGES = 7, 5
 

@@ -14,8 +14,8 @@ from uuid import UUID
 
 from kcli_protocol.ids import NO_LEADER, uuid_of
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic, MetadataResponsePartition
-from tests.conformance import moving
-from tests.conformance.checks import Bench, Skipped
+from tests.conformance.campaign import moving
+from tests.conformance.campaign.checks import Bench, Skipped
 from tests.support import ROOT
 from tests.support.apache_kafka.kafka import KafkaBroker, PreviousKafkaBroker
 from tests.support.servers.broker import Broker, kcli

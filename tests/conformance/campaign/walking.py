@@ -9,13 +9,14 @@ import subprocess
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from tests.conformance.checks import Bench
+from tests.conformance.campaign.checks import Bench
+from tests.support import ROOT
 from tests.support.apache_kafka import kafka
 from tests.support.golden_files import records, walks
 from tests.support.servers.broker import kcli
 from tests.support.servers.cluster import Cluster, Make
 
-WALK = Path(__file__).parent.parent / "golden" / "walks" / "reassign-partitions.record"
+WALK = ROOT / "tests" / "golden" / "walks" / "reassign-partitions.record"
 NODES = 4
 HEAP = ("-Xmx256m", "-Xms256m")
 TOOL = "reassign-partitions"

@@ -3,7 +3,7 @@
 import subprocess
 from pathlib import Path
 
-from tests.conformance.checks import Bench
+from tests.conformance.campaign.checks import Bench
 from tests.support.apache_kafka import kafka
 from tests.support.servers.cluster import Cluster
 from tests.support.waiting import until

@@ -6,7 +6,7 @@ from pathlib import Path
 import confluent_kafka
 from confluent_kafka import ConsumerGroupTopicPartitions, KafkaError, KafkaException, TopicPartition
 
-from tests.conformance.checks import Bench, run_tool, unpacked
+from tests.conformance.campaign.checks import Bench, run_tool, unpacked
 from tests.support.apache_kafka.kafka import KafkaBroker
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import Node

@@ -9,8 +9,8 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.conformance.checks import Bench
-from tests.conformance.programs import BUILD_S, SOURCES, built, program
+from tests.conformance.campaign.checks import Bench
+from tests.conformance.campaign.programs import BUILD_S, SOURCES, built, program
 from tests.support import ROOT
 from tests.support.project.pages import code_blocks, named_files
 

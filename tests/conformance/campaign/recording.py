@@ -3,13 +3,14 @@
 from dataclasses import replace
 from pathlib import Path
 
+from tests.support import ROOT
 from tests.support.apache_kafka import kafka
 from tests.support.golden_files import records
 from tests.support.golden_files.places import place_for
 
-FOR_BOTH = Path(__file__).parent.parent / "golden" / "records"
-FOR_KAFKA = Path(__file__).parent / "records"  # records of behavior that only Apache Kafka's broker has
-FAILURES = Path(__file__).parent.parent / "golden" / "failures"  # for calls under the names of Kafka's scripts
+FOR_BOTH = ROOT / "tests" / "golden" / "records"
+FOR_KAFKA = ROOT / "tests/conformance" / "records"  # records of behavior that only Apache Kafka's broker has
+FAILURES = ROOT / "tests" / "golden" / "failures"  # for calls under the names of Kafka's scripts
 DIRECTORIES = (FOR_BOTH, FOR_KAFKA, FAILURES)
 CALL_S = 60
 

@@ -2,7 +2,7 @@
 
 import json
 
-from tests.conformance.checks import Bench, run_tool
+from tests.conformance.campaign.checks import Bench, run_tool
 from tests.support.apache_kafka import kafka
 
 TOPIC, GROUP = "in-groups", "readers"

@@ -2,7 +2,7 @@
 
 import json
 
-from tests.conformance.mixed import OURS, THEIRS, WAIT_S, Member, Mixed, OurMember, Step, TheirMember
+from tests.conformance.campaign.mixed import OURS, THEIRS, WAIT_S, Member, Mixed, OurMember, Step, TheirMember
 from tests.support.apache_kafka import kafka
 from tests.support.waiting import until
 from tests.support.workloads.clients import consume, produce

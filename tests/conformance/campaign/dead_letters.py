@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from tests.conformance.checks import Bench
-from tests.conformance.programs import SOURCES, built, program
+from tests.conformance.campaign.checks import Bench
+from tests.conformance.campaign.programs import SOURCES, built, program
 from tests.support.apache_kafka import kafka
 from tests.support.servers.broker import kcli
 from tests.support.servers.nodes import HOST, Node

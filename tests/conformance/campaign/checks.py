@@ -14,8 +14,8 @@ from contextlib import ExitStack
 from functools import cached_property
 from pathlib import Path
 
-from tests.conformance.mixed import Arrangement, Mixed
-from tests.conformance.recording import path_of
+from tests.conformance.campaign.mixed import Arrangement, Mixed
+from tests.conformance.campaign.recording import path_of
 from tests.support.apache_kafka import kafka
 from tests.support.golden_files import records
 from tests.support.golden_files.places import place_for

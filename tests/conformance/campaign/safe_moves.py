@@ -11,7 +11,7 @@ from subprocess import CompletedProcess
 from typing import Any
 
 from kcli.reassignments.throttles.throttle_configs import FOLLOWER_RATE
-from tests.conformance.checks import Bench
+from tests.conformance.campaign.checks import Bench
 from tests.support.servers.broker import RunningKcli, kcli
 from tests.support.servers.cluster import Cluster
 from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS, Node

@@ -9,7 +9,7 @@ from kcli.cluster import nodes as local
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.testing import Cluster
 from kcli_protocol.special_timestamps import EARLIEST
-from tests.conformance.checks import Bench, run_tool
+from tests.conformance.campaign.checks import Bench, run_tool
 from tests.support.apache_kafka.kafka import KafkaBroker
 from tests.support.servers.broker import kcli
 from tests.support.servers.nodes import Node

@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable
 from typing import Any
 
-from tests.conformance.checks import Bench
+from tests.conformance.campaign.checks import Bench
 from tests.support.servers.broker import kcli
 from tests.support.servers.nodes import Node
 from tests.support.waiting import free_port

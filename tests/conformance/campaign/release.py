@@ -1,4 +1,4 @@
-"""python -m tests.conformance.release 4.3.1 4.4.0: what a new release of Apache Kafka changes.
+"""python -m tests.conformance.campaign.release 4.3.1 4.4.0: what a new release of Apache Kafka changes.
 
 Compares the definitions of two releases: API versions and their fields, error codes, configs with their defaults and
 descriptions, features, records of the metadata log and the coordinators, and the options and texts of the tools. The
@@ -10,14 +10,14 @@ import re
 import struct
 import subprocess
 from collections.abc import Iterator
-from pathlib import Path
 from zipfile import ZipFile
 
 from kcli.printing import print_result
+from tests.support import ROOT
 from tests.support.apache_kafka import kafka
 from tests.support.apache_kafka.message_schemas import read_documents, read_schemas
 
-DESCRIBE = Path(__file__).parent / "clients" / "release" / "Describe.java"
+DESCRIBE = ROOT / "tests/conformance" / "clients" / "release" / "Describe.java"
 # Sizes of the entries of a class file's constant pool, by tag; strings (tag 1) have a length prefix instead.
 CONSTANT_SIZES = {5: 8, 6: 8, 7: 2, 8: 2, 15: 3, 16: 2, 19: 2, 20: 2} | dict.fromkeys((3, 4, 9, 10, 11, 12, 17, 18), 4)
 TEXT, LONG, DOUBLE, LITERAL = 1, 5, 6, 8

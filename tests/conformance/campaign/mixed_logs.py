@@ -7,7 +7,7 @@ from pathlib import Path
 
 from kcli_protocol.records import batch, body, control
 from kcli_server.metadata.record_format import decode_with_version
-from tests.conformance.mixed import Member
+from tests.conformance.campaign.mixed import Member
 from tests.support.apache_kafka import kafka
 
 _DUMPED = re.compile(r'^\| offset: (\d+) .*payload: \{"type":"(\w+)","version":(\d+)', re.MULTILINE)
