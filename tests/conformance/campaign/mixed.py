@@ -2,8 +2,7 @@
 
 An arrangement specifies which implementation runs each node, whether the voters are static (controller.quorum.voters,
 kraft.version 0) or dynamic (kraft.version 1), and which storage tool formats each node. The steps
-(tests/conformance/campaign/mixed_steps.py) share the arrangement's cluster; the first step starts it, and the last step stops
-it.
+(mixed_steps.py) share the arrangement's cluster; the first step starts it, and the last step stops it.
 """
 
 import json

@@ -1,4 +1,4 @@
-"""The decisions of kcli dead-letters. tests/conformance/campaign/dead_letters.py uses records of the real frameworks."""
+"""The decisions of kcli dead-letters. tests/conformance/campaign/dead_letters.py uses the real frameworks."""
 
 import random
 import struct

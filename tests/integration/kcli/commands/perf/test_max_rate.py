@@ -1,4 +1,4 @@
-"""kcli perf max on a real broker, with very short steps. tests/conformance/campaign/ceilings.py has full-length searches."""
+"""kcli perf max on a real broker, with very short steps. tests/conformance/campaign/ceilings.py has full searches."""
 
 import json
 import signal
