@@ -218,7 +218,9 @@ def test_architecture_page_lists_every_package() -> None:
     assert packages - set(quoted(section)) == set()
 
 
-def test_make_help_lists_every_target() -> None:
+def test_each_make_target_is_in_the_help_or_in_the_table_of_campaigns() -> None:
     makefile = (ROOT / "Makefile").read_text()
     (targets,) = re.findall(r"^\.PHONY: (.*)", makefile, re.MULTILINE)
-    assert sorted(re.findall(r"^##   ([a-z-]+) ", makefile, re.MULTILINE)) == sorted(targets.split())
+    table = (ROOT / "docs/internals/tests.md").read_text().partition("## Campaigns and benchmarks")[2].split("\n## ")[0]
+    in_help = re.findall(r"^##   ([a-z-]+) ", makefile, re.MULTILINE)
+    assert sorted(in_help + re.findall(r"^\| `make ([a-z-]+)`", table, re.MULTILINE)) == sorted(targets.split())
