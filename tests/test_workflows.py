@@ -13,7 +13,7 @@ from tests.support.machines.systems import need_program
 
 @pytest.fixture
 def accepts(tmp_path):
-    steps = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())["jobs"]["packages"]["steps"]
+    steps = yaml.safe_load((ROOT / ".github/workflows/release.yml").read_text())["jobs"]["sdist"]["steps"]
     (script,) = [step["run"] for step in steps if step.get("name") == "Check the version"]
 
     def run(tag, built_version, changelog):

@@ -172,6 +172,9 @@ class SlowText(Text):
         super().__init__({})
         self._turns = turns
 
+    def layout(self, topic, partition, append_time):
+        return None  # every record has to be decoded
+
     def decoded(self, records, topic="", partition=0, iterate=iter):
         for record in iterate(records):
             if record.offset % 10 == 0:

@@ -100,6 +100,7 @@ def test_crashed_active_controllers_broker_is_fenced_by_the_next_controller() ->
 @pytest.mark.parametrize("is_active_controller", [False, True])
 async def test_the_manuals_recipe_fences_a_killed_broker_only_when_its_session_ends(is_active_controller: bool) -> None:
     page = (ROOT / "docs/reference/broker-compatibility.md").read_text()
+    page = page.partition("### Fail over as slowly as Kafka")[2].partition("\n#")[0]
     configs = dict(re.findall(r"--config ([\w.]+)=(\d+)", page))
     assert configs == dict(re.findall(r'config=\{"([\w.]+)": "(\d+)"\}', page))
     nodes = SimNodes(Random(7), combined=3, properties=configs)
