@@ -58,9 +58,10 @@ def _numbers(state: ClusterState) -> list[str]:
 def traffic_lines(state: ClusterState) -> list[str]:
     about = "" if state.traffic else "about "
     records_in = total(topic.records_in for topic in state.topics.values())
+    flow_in = _flow(records_in, rates.bytes_in(state), about, is_complete=not state.incomplete_topics)
     records_out = _flow(rates.records_out(state), rates.bytes_out(state), about)
     return [
-        f"in          {_flow(records_in, rates.bytes_in(state), about)}",
+        f"in          {flow_in}",
         f"out         {'unknown' if state.poll.lacks_groups and not state.traffic else records_out}",
         *([_requests(state.traffic)] if state.traffic else []),
     ]
@@ -93,10 +94,10 @@ def format_bytes(number: float | None) -> str:
     return "-" if number is None else format_size(round(number))
 
 
-def _flow(records: float | None, number: float | None, about: str) -> str:
+def _flow(records: float | None, number: float | None, about: str, *, is_complete: bool = True) -> str:
     if records is None and number is None:
         return "known after the second poll"
-    return f"{lag.rate(records)} records/s, {about}{format_bytes(number)}/s"
+    return f"{lag.rate(records, is_complete=is_complete)} records/s, {about}{format_bytes(number)}/s"
 
 
 def _requests(traffic: TrafficRates) -> str:

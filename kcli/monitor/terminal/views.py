@@ -63,7 +63,7 @@ def topics(state: ClusterState, names: Sequence[str], window: Window) -> list[st
                 f"{_count(in_sync)} of {len(partitions)}",
                 _count(rates.records),
                 text.format_bytes(rates.size),
-                lag.rate(rates.records_in),
+                lag.rate(rates.records_in, is_complete=name not in state.incomplete_topics),
             )
         )
     return _table(("TOPIC", "IN SYNC", "RECORDS", "SIZE", "IN/S"), rows)

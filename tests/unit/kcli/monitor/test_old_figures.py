@@ -5,7 +5,8 @@ import pytest
 from kcli.client.connection import Connection
 from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.errors import BrokerError, Unreachable
-from kcli.monitor import json_output, samples
+from kcli.groups.render.lag import Window
+from kcli.monitor import json_output, samples, text
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.changes import find_changes
 from kcli.monitor.doctor_loop import DoctorLoop
@@ -13,6 +14,7 @@ from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.samples import Series
+from kcli.monitor.terminal import views
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script
 from tests.unit.kcli.monitor.polls import poll, state_after
@@ -64,6 +66,15 @@ def test_a_rate_that_leaves_out_a_partition_is_a_lower_bound(tmp_path):
     rows = [json_output.topic_row(topic, state) for topic in state.poll.topics]
     rows.append(json_output.overview(state, None, ())["totals"])
     assert [(row["recordsInPerSecond"], row["recordsInIsAll"]) for row in rows] == [(10, False), (0, True), (10, False)]
+
+
+@pytest.mark.parametrize(("cluster", "shown"), [(CLUSTER, "10.0"), (OFFLINE, ">=10.0")], ids=["online", "offline"])
+def test_a_terminal_marks_a_rate_that_leaves_out_a_partition(tmp_path, cluster, shown):
+    state = state_after(tmp_path, CLUSTER, cluster.replace("orders 0 0 100", "orders 0 0 200"))
+    assert text.traffic_lines(state)[0].startswith(f"in          {shown} records/s")
+    topic_rows = views.topics(state, ["orders", "quiet"], Window(80, 24))
+    assert [row.split()[-1] for row in topic_rows] == ["IN/S", shown, "0.0"]
+    assert f" {shown} " in text.groups_table(state.groups)
 
 
 def test_no_state_is_known_while_the_cluster_does_not_answer(script, endpoints):
