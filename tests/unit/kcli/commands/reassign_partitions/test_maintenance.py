@@ -80,6 +80,14 @@ def test_drain_end_is_a_dry_run_without_execute(script, reassign):
     assert script.world.configs["3"] == {"cordoned.log.dirs": "*"}
 
 
+def test_drain_end_of_a_dead_broker_prints_the_command_for_a_controller(script, reassign):
+    reassign("drain 3 --yes --interval 1")
+    script("broker 3 gone")
+    assert script("kcli reassign drain 3 --end --yes").endswith(
+        "kcli configs --alter --broker 3 --delete-config cordoned.log.dirs --bootstrap-controller HOST:PORT\nexit 1"
+    )
+
+
 def test_drain_end_accepts_a_broker_that_is_not_drained_but_no_unknown_one(script, reassign):
     assert reassign("drain 2 --end --yes") == {"action": "end-drain", "brokers": []}
     assert "Broker 9 is not in the cluster" in script("kcli reassign drain 9 --end --yes")
