@@ -71,13 +71,14 @@ def upgrade(
         description.write()
         with resumable():
             failures = apply_changes.apply(sessions, changes, timeout_s)
-        text = "All nodes run the version in the description.\n"
+        text = "" if failures else "All nodes run the version in the description.\n"
         if finalize and not failures:
             _enable_features(sessions)
         elif old_version:
             text += f"To go back: {suggest_command('hosts', 'upgrade', '--rolling', '--to', old_version)}\n"
-            finalizing = suggest_command("hosts", "upgrade", "--finalize")
-            text += f"To enable the new features when all is well: {finalizing}\n"
+            if not failures:
+                finalizing = suggest_command("hosts", "upgrade", "--finalize")
+                text += f"To enable the new features when all is well: {finalizing}\n"
     return Report(text, changes.data, failures)
 
 

@@ -44,6 +44,18 @@ def test_kafka_before_4_restarts_although_it_cannot_list_its_features(hosts):
     assert hosts("upgrade --rolling --to /opt/older --yes").endswith("'version-mapping'\nexit 1")
 
 
+def test_an_upgrade_that_cannot_restart_a_controller_reports_no_success(hosts):
+    hosts.edit("3, roles: [broker, controller]", "3")
+    hosts.world.voters.pop()
+    for host in hosts.hosts.values():
+        host.files["/opt/newer/bin/kafka-server-start.sh"] = ("", 0o755)
+    output = hosts("upgrade --rolling --to /opt/newer --yes")
+    assert "host1 is still running with its old config or version" in output
+    assert "To go back: kcli hosts upgrade --rolling --to /opt/kafka" in output
+    assert "All nodes run" not in output
+    assert "--finalize" not in output
+
+
 def test_a_program_that_fails_is_not_rolled_out(hosts):
     hosts.hosts["host1"].hooks["query"] = fail_with("java: not found")
     hosts.edit("settings: {}", "settings: {num.partitions: 2}")
