@@ -172,6 +172,10 @@ class HostState(NamedTuple):
         """Whether the nodes are a systemd service."""
         return self.systemd and self.root
 
+    def find_program(self, version: str) -> str | None:
+        """Return the name of the installed server build that has this version or name, or None."""
+        return next((name for name in sorted(self.programs) if name == version or name.startswith(f"{version}-")), None)
+
     def interpreter_for(self, program: str) -> str:
         """Return the Python that runs a program. One that is installed keeps the Python that it is compiled for."""
         python = self.other_pythons.get(program)

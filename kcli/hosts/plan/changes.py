@@ -1,7 +1,7 @@
 """What `kcli hosts up` would change on each host: the difference between the inventory and the host's state."""
 
 import re
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 
 from kcli.client.connection.properties import HIDDEN, is_password
 from kcli.client.model.nodes import LocalNode
@@ -118,11 +118,6 @@ def relevant_files(cluster: HostsCluster, host: Host) -> list[str]:
     ]
 
 
-def find_program(programs: Collection[str], version: str) -> str | None:
-    """Return the name of the installed server build that has this version or name, or None."""
-    return next((name for name in sorted(programs) if name == version or name.startswith(f"{version}-")), None)
-
-
 def current_program(cluster: HostsCluster, state: HostState) -> str | None:
     """Return the host's current program in the form that `--to` accepts; None if it has none for this server type."""
     if cluster.server == KAFKA:
@@ -165,16 +160,6 @@ def check_no_downgrade(changes: Mapping[str, HostChange]) -> None:
                 f"Use version {old_version} on this machine. To roll back to {new_version} deliberately:",
                 command=("hosts", "upgrade", "--rolling", "--to", new_version),
             )
-
-
-def check_pythons(changes: Mapping[str, HostChange], states: Mapping[str, HostState]) -> None:
-    """Check that each host still has the Python for which its program is compiled. Raises Failure."""
-    problems = {}
-    for name, change in changes.items():
-        python = states[name].other_pythons.get(change.program)
-        if python and python.path is None:
-            problems[name] = [f"kcli {change.program} is compiled for {python.command}: install that Python again"]
-    checks.require_no_problems(problems)
 
 
 def check_disk_space(cluster: HostsCluster, changes: Mapping[str, HostChange], states: Mapping[str, HostState]) -> None:

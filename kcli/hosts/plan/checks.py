@@ -100,11 +100,16 @@ def _server_problems(cluster: HostsCluster, state: HostState, file_option: Seque
 
 
 def _platform_problems(cluster: HostsCluster, state: HostState) -> list[str]:
-    """Why a host cannot run kcli's broker. An earlier version that the inventory names accepts an older Python."""
+    """Why a host cannot run kcli's broker. An earlier version that the inventory names keeps its own Python."""
     platform = packages.parse_platform(state.platform)
     if platform is None:
         return [f"there are no packages for {state.platform}: hosts need Linux and CPython"]
-    if platform.python_minor < packages.OLDEST_PYTHON_MINOR and cluster.program in (None, kcli.__version__):
+    if cluster.program and cluster.program != kcli.__version__:
+        program = state.find_program(cluster.program)
+        python = state.other_pythons.get(program) if program else None
+        if python and python.path is None:
+            return [f"kcli {program} is compiled for {python.command}: install it for all users, on the PATH"]
+    elif platform.python_minor < packages.OLDEST_PYTHON_MINOR:
         oldest = f"3.{packages.OLDEST_PYTHON_MINOR}"
         return [f"kcli's broker needs Python {oldest}: install it for all users, as python{oldest} on the PATH"]
     return []

@@ -80,8 +80,18 @@ def _other_pythons(programs: str, names: list[str]) -> dict[str, tuple[str, str 
         match = re.search(r"\.cpython-3(\d+)", " ".join(modules))
         if match and int(match[1]) != sys.version_info.minor:
             command = f"python3.{match[1]}"
-            pythons[name] = (command, shutil.which(command))
+            pythons[name] = (command, _find_python(command))
     return pythons
+
+
+def _find_python(command: str) -> str | None:
+    """Find a Python such as python3.11, which may be on the PATH only as a link with the name python3."""
+    if path := shutil.which(command):
+        return path
+    link = shutil.which("python3")
+    if link and os.path.basename(target := os.path.realpath(link)) == command:
+        return target
+    return None
 
 
 def _user_exists(user: str) -> bool:

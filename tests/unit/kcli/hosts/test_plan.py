@@ -340,8 +340,8 @@ def test_an_installed_program_keeps_its_python_after_the_host_has_got_a_newer_on
     cluster, host = one_host()
     older = {"0.9-old": OtherPython("python3.11", "/usr/bin/python3.11")}
     state = state_after_up(cluster, host, programs=[PROGRAM, "0.9-old"], other_pythons=older)
+    assert checks.check_host(cluster._replace(program="0.9"), host, state).wrong == ()
     rollback = plan.plan_change(cluster, host, state, "0.9-old", "# the keeper\n")
-    plan.check_pythons({"h1": rollback}, {"h1": state})
     launcher, _ = rollback.write["/var/lib/kafka/kcli"]
     assert "exec /usr/bin/python3.11 -P -m kcli" in launcher
     assert plan.plan_change(cluster, host, state, PROGRAM, "# the keeper\n").write == {}
@@ -351,23 +351,29 @@ def test_a_rollback_is_rejected_if_the_python_of_its_program_is_gone():
     cluster, host = one_host()
     older = {"0.9-old": OtherPython("python3.11", None)}
     state = state_after_up(cluster, host, programs=[PROGRAM, "0.9-old"], other_pythons=older)
-    rollback = plan.plan_change(cluster, host, state, "0.9-old", "# the keeper\n")
-    with pytest.raises(Failure, match=r"kcli 0\.9-old is compiled for python3\.11: install that Python again"):
-        plan.check_pythons({"h1": rollback}, {"h1": state})
+    assert checks.check_host(cluster._replace(program="0.9"), host, state).wrong == (
+        "kcli 0.9-old is compiled for python3.11: install it for all users, on the PATH",
+    )
+    assert checks.check_host(cluster, host, state).wrong == ()
 
 
 @linux_only("the agent reads /proc")
 def test_the_agent_finds_the_python_of_each_program_by_its_compiled_packages(tmp_path, monkeypatch):
     own_minor = sys.version_info.minor
-    for program, minor in (("1.0-a", 9), ("2.0-b", 11), ("3.0-c", own_minor)):
+    for program, minor in (("1.0-a", 9), ("2.0-b", 11), ("2.0-d", 12), ("3.0-c", own_minor)):
         package = tmp_path / "program" / program / "orjson"
         package.mkdir(parents=True)
         (package / f"orjson.cpython-3{minor}-x86_64-linux-gnu.so").touch()
     (tmp_path / "python3.11").touch(0o755)
+    linked = tmp_path / "opt" / "python3.12"
+    linked.parent.mkdir()
+    linked.touch(0o755)
+    (tmp_path / "python3").symlink_to(linked)
     monkeypatch.setenv("PATH", str(tmp_path))
     request = {"home": str(tmp_path), "cluster": "c", "formatted": "formatted", "user": None}
     state = host_state.describe(request | {"files": [], "directories": [], "names": []})
     assert state["other_pythons"] == {
         "1.0-a": ("python3.9", None),
         "2.0-b": ("python3.11", str(tmp_path / "python3.11")),
+        "2.0-d": ("python3.12", str(linked.resolve())),
     }
