@@ -15,12 +15,13 @@ from kcli.reassignments import journal, live_entry, queries
 from kcli.reassignments.layout import build_layout, with_confirmed_health
 from kcli.reassignments.rules.broker_health import refill_copies
 from kcli.reassignments.rules.entries import is_unfinished
-from kcli.reassignments.rules.partition_status import partitions_of
+from kcli.reassignments.rules.partition_status import future_replica_sizes, partitions_of
 from kcli.reassignments.runs import policy, render_runs
 from kcli.reassignments.runs.decisions.next_batch import BROKER_TIMEOUT_MS
 from kcli.reassignments.runs.decisions.status import ClusterReading, Status, StatusMeter
 from kcli.reassignments.runs.output import ProgressBar
 from kcli.reassignments.throttles import cluster_throttles
+from kcli.reassignments.throttles.release_rule import ClusterThrottles
 from kcli.text.units import count_of
 
 POLL_S = 0.5
@@ -54,7 +55,11 @@ def _read(admin: Admin, cluster: Cluster, moves: Sequence[Reassignment], *, only
 
 
 class StatusWatch:
-    """Reads the status of the whole cluster, with the journal of this machine. `current` is the last one."""
+    """Reads the status of the whole cluster, with the journal of this machine.
+
+    current    the last status
+    throttles  the throttles as of that status
+    """
 
     def __init__(self, admin: Admin, *, ignore_cordons: bool = False) -> None:
         self._admin = admin
@@ -103,6 +108,10 @@ class StatusWatch:
             is_running=bool(running),
             drains=frozenset(broker for broker in drains if drains[broker][-1].outcome != "done"),
             has_hidden_topics=has_hidden_topics(admin, directories, {topic for topic, _ in reading.partitions}),
+        )
+        relocating = future_replica_sizes(reading.log_dirs)
+        self.throttles = ClusterThrottles(
+            reading.configs, reading.layout.brokers, moves, relocating, reading.partitions
         )
         return self._meter.status(reading)
 

@@ -332,7 +332,7 @@ def warn_of_throttles(admin: Admin, cleared: LeftoverThrottles = NOWHERE) -> Non
     planned = forecast(admin, Scope(unreleased_entries(history)))
     if any(leftovers := planned.changed.without(cleared)):
         print_message(render.idle_throttles(leftovers))
-        for line in _leftover_advice(planned):
+        for line in _leftover_advice(planned.own, planned.entries):
             print_message(line)
     elif elsewhere := [key for key in planned.release.elsewhere if int(key.name) not in cleared.brokers]:
         print_message(*_replaced_elsewhere(elsewhere))
@@ -347,20 +347,18 @@ def warn_of_idle_throttles(admin: Admin, idle: LeftoverThrottles) -> None:
             print_message(line)
 
 
-def removal_advice(admin: Admin) -> list[str]:
+def removal_advice(admin: Admin, cluster: ClusterThrottles) -> list[str]:
     """Say how to remove unused throttles. kcli's own come first: clearing all would lose the replaced rates."""
-    scope = Scope(unreleased_entries(journal.recent_entries(admin.cluster_id())))
-    planned = if_available(admin, lambda: forecast(admin, scope))
-    if isinstance(planned, Unknown):
-        return []
-    elsewhere = _replaced_elsewhere(planned.release.elsewhere)
-    if any(planned.changed):
-        return [*_leftover_advice(planned), *elsewhere]
+    entries = unreleased_entries(journal.recent_entries(admin.cluster_id()))
+    release = decide_release(cluster, entries)
+    elsewhere = _replaced_elsewhere(release.elsewhere)
+    if release.changes:
+        return [*_leftover_advice(own_throttles.read(admin.cluster_id()), entries), *elsewhere]
     return elsewhere or [*_unmarked_advice(throttled_brokers(admin))]
 
 
-def _leftover_advice(planned: Forecast) -> Iterator[str]:
-    if planned.own or planned.entries:  # the run of another machine may be between two batches
+def _leftover_advice(own: marks.OwnThrottles, entries: Entries) -> Iterator[str]:
+    if own or entries:  # the run of another machine may be between two batches
         yield f"To clear those that kcli has left behind: {unthrottle_command('--leftovers')}"
 
 
