@@ -61,7 +61,7 @@ def runs_of(stage: Stage, row: ListedPrompt) -> Iterator[tuple[str, Run, str]]:
 
 def treatment(run: Run) -> str:
     # As Kafka's tool does, the removal of ACLs prints its question even if it cannot read an answer.
-    if run.code and not run.changes and re.search("--yes|--force", run.output):
+    if run.code and not run.changes and re.search("--yes|--force|--allow-duplicates", run.output):
         return NEEDS_YES
     if PROMPT in run.steps:
         return ASKS

@@ -79,7 +79,7 @@ PREPARATIONS = {
         "consumer-groups reset-offsets billing -t orders --to-offset 1 --execute"
     ],
     r"orders-value": ["schemas register orders-value order.avsc"],
-    r"^topics create orders|^(topics )?undo": ["topics delete orders"],
+    r"^topics create orders |^(topics )?undo": ["topics delete orders"],
     r"^configs (undo|.*--delete-config)": ["configs alter orders retention.ms=1d"],
     r"^reassign (verify|cancel|rollback|undo|unthrottle|stop)": ["reassign execute plan.json --throttle 50MB"],
     r"^leader-election preferred": ["reassign execute reorder.json"],
