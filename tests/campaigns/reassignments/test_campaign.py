@@ -46,7 +46,7 @@ def test_a_broker_stays_demoted_when_another_demotion_has_to_hand_it_leaders(tmp
     assert maintenance.demoted == {0, 2}
 
 
-@pytest.mark.parametrize("seed", [257, 277])
+@pytest.mark.parametrize("seed", [257, 434])
 @pytest.mark.long
 def test_a_batch_that_is_due_just_after_a_crash_waits_for_the_fencing(seed, tmp_path):
     campaign = Campaign(seed, "small", tmp_path)
