@@ -78,10 +78,20 @@ def test_adding_the_suggested_acls_gives_access(api: Api) -> None:
             pytest.fail(f"version {version}: still refused with {[*acls.values()]}")
 
 
-@pytest.mark.parametrize(("seen", "needs"), [(True, ["CREATE"]), (False, ["WRITE", "CREATE"])])
-def test_denied_topic_auto_creation_reports_missing_create_permission(seen: bool, needs: list[str]) -> None:
-    permissions = MissingPermissions("console-producer")
-    for creates in (False, True):
+@pytest.mark.parametrize(
+    ("command", "creations", "seen", "needs"),
+    [
+        ("console-producer", (False, True), True, ["CREATE"]),
+        ("console-producer", (False, True), False, ["WRITE", "CREATE"]),
+        ("console-consumer", (True, False), True, ["CREATE"]),
+        ("console-consumer", (True, False), False, ["READ", "CREATE"]),
+    ],
+)
+def test_denied_topic_auto_creation_reports_missing_create_permission(
+    command: str, creations: tuple[bool, bool], seen: bool, needs: list[str]
+) -> None:
+    permissions = MissingPermissions(command)
+    for creates in creations:
         code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION if seen and not creates else ErrorCode.TOPIC_AUTHORIZATION_FAILED
         request = MetadataRequest([MetadataRequestTopic(name="t")], allow_auto_topic_creation=creates)
         permissions.on_response(
