@@ -14,7 +14,7 @@ from kcli.errors import Failure
 from kcli.hosts.model import KAFKA, Host, HostState
 from kcli.hosts.plan import host_files
 from kcli.hosts.plan.changes import written_listener
-from kcli.hosts.plan.description import ADVERTISED, CONTROLLER_LISTENER
+from kcli.hosts.plan.description import ADVERTISED, CONTROLLER_LISTENER, restart_command
 from kcli.hosts.sessions import Sessions
 from kcli.hosts.voter_changes import wait_for_address
 from kcli.printing import print_message
@@ -52,7 +52,7 @@ def serve(
         print_message(
             f"Warning: the broker on {name} has interpreted kernels, and needs more CPU time: {problem}.\n"
             "To compile them, install a C compiler and Python's headers there, and run: "
-            + suggest_command("hosts", "restart", "--rolling")
+            + suggest_command(*restart_command(cluster))
         )
     return results
 

@@ -265,6 +265,13 @@ def check_stop(cluster: HostsCluster, stopping: Collection[str], running: Collec
         )
 
 
+def restart_command(cluster: HostsCluster) -> tuple[str, ...]:
+    """Return the command that restarts all nodes: in turn, if the cluster has enough controllers for that."""
+    if len(cluster.voters) < node_configs.MAX_CONTROLLERS:
+        return ("hosts", "restart")
+    return ("hosts", "restart", "--rolling")
+
+
 def check_rolling_restart(cluster: HostsCluster, names: Collection[str]) -> None:
     """Check that a majority of the controllers is left while each of these hosts restarts. Raises Failure."""
     if len(cluster.voters) < node_configs.MAX_CONTROLLERS and any(host.name in names for host in cluster.voters):

@@ -5,6 +5,7 @@ import pytest
 from kcli.commands.hosts.apply_changes import check_ports, plan_changes
 from kcli.commands.hosts.description_file import read_cluster
 from kcli.errors import Failure
+from kcli.hosts.plan.description import restart_command
 from kcli.hosts.sessions import connect
 from kcli.hosts.voter_changes import wait_for_address
 from kcli_protocol.errors import ErrorCode
@@ -54,6 +55,12 @@ def test_an_upgrade_that_cannot_restart_a_controller_reports_no_success(hosts):
     assert "To go back: kcli hosts upgrade --rolling --to /opt/kafka" in output
     assert "All nodes run" not in output
     assert "--finalize" not in output
+
+
+def test_the_suggested_restart_is_rolling_only_with_three_controllers(hosts):
+    assert restart_command(read_cluster(str(hosts.inventory))) == ("hosts", "restart", "--rolling")
+    hosts.edit("3, roles: [broker, controller]", "3")
+    assert restart_command(read_cluster(str(hosts.inventory))) == ("hosts", "restart")
 
 
 def test_a_program_that_fails_is_not_rolled_out(hosts):
