@@ -255,6 +255,15 @@ def test_confirmed_undo_fails_if_the_value_changed_during_the_prompt(session, mo
     assert session.retention == "99"
 
 
+def test_a_harmless_change_fails_if_the_topic_is_recreated_during_the_prompt_of_a_protected_context(
+    session, monkeypatch
+):
+    session.kcli("context set prod --bootstrap-server kafka-1:9093 --protected")
+    monkeypatch.setattr("sys.stdin", SlowUser("prod\n", session.replace_topic))
+    _, err, code = session.kcli("configs alter t --add-config max.message.bytes=2000000 --context prod")
+    assert ("Topic 't' was deleted or replaced while the prompt was open" in err, code) == (True, 1)
+
+
 def test_topic_deletion_fails_if_the_topic_is_recreated_during_the_confirmation_prompt(session, monkeypatch):
     session.kcli("context set prod --bootstrap-server kafka-1:9093 --protected")
     monkeypatch.setattr("sys.stdin", SlowUser("y\nprod\n", session.replace_topic))
