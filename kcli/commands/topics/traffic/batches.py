@@ -138,7 +138,7 @@ def busiest_partitions(logs: Mapping[int, Log], limit: int) -> dict[int, int]:
 
     These are the offsets of the period, so that earlier producers do not count. An idle topic offers all its offsets.
     """
-    offsets = {index: log.offsets + log.growth for index, log in logs.items()}
+    offsets = {index: min(log.offsets + log.growth, log.later.end - log.start) for index, log in logs.items()}
     if not any(offsets.values()):
         offsets = {index: log.later.end - log.start for index, log in logs.items()}
     return {index: count for index, count in Counter(offsets).most_common(limit) if count > 0}

@@ -3,6 +3,7 @@
 import pytest
 
 from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import LogPosition
 from kcli.commands.topics.traffic.batch_queries import MAX_BYTES, query_batches
 from kcli.commands.topics.traffic.rates import Log, LogSample, Period, TopicTraffic
 from kcli.errors import BrokerError
@@ -55,6 +56,13 @@ def test_the_sixteen_largest_partitions_are_read_in_proportion():
     assert sorted(counts) == [*range(4, 20)]
     assert counts[16] == pytest.approx(4 * counts[4], abs=4)
     assert max_bytes / 3 < counts[19] * 10_000 < max_bytes
+
+
+def test_late_records_do_not_lead_to_a_read_before_the_start_of_the_log():
+    leader = Leader(batch(0))
+    log = Log(0, LogSample(100, None), LogSample(140, None), LogPosition(0, 0), late_records=30)
+    query_batches(leader, {"orders": TopicTraffic(Period(0, 1000), False, {}, {0: log})})
+    assert leader.requests[1][0] == {TopicPartition("orders", 0): 0}
 
 
 def test_huge_batches_are_not_read_twice():
