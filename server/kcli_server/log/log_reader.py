@@ -220,9 +220,8 @@ def first_since(
     records_read = 0
     for record in body.reader(records, head):
         records_read += 1
-        time = record.timestamp
-        if time is not None and time >= timestamp and record.offset >= start:
-            match = FoundOffset(time, record.offset, head.partition_leader_epoch)
+        if record.timestamp >= timestamp and record.offset >= start:
+            match = FoundOffset(record.timestamp, record.offset, head.partition_leader_epoch)
             break
     if head.codec and max_record_bytes is not None and len(records) > max_record_bytes:
         plain = fast_reader.uncompressed_batch(records, head)
