@@ -5,7 +5,7 @@ confirmation. The previous offsets are saved in the journal, from which `kcli un
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from kcli.client.admin import Admin
 from kcli.client.model import item_errors
@@ -76,6 +76,8 @@ class GroupReset(ABC):
         else:
             partitions = {name: tuple(offsets_in_file.get(name, ())) for name in self.committed}
             self.notes += [render.no_plan_error(name) for name in self.committed if name not in offsets_in_file]
+            if self.request.all_groups:
+                self._report_omitted_groups(offsets_in_file.keys() - self.names)
             reset_scope.require_partitions(self.admin, reset_scope.all_partitions(partitions))
         self.pinned.add(reset_scope.all_partitions(partitions))
         new_offsets = self.scenario.offsets(self.admin, partitions, self.committed, self.failed)
@@ -83,6 +85,12 @@ class GroupReset(ABC):
         for offsets in new_offsets.values():
             self.notes += [render.no_record_warning(partition) for partition in without_record if partition in offsets]
         return {name: plan.offset_resets(new_offsets[name], offsets) for name, offsets in self.committed.items()}
+
+    def _report_omitted_groups(self, names: Collection[str]) -> None:
+        """Add an error for each group of the file that is missing or has another type. Kafka's tool skips its rows."""
+        listed = self.admin.list_groups({}) if names else ()
+        types = {group.id: group.type for group in listed}
+        self.notes += [render.omitted_group_error(name, types.get(name)) for name in sorted(names)]
 
     def preview(self, resets: Resets) -> list[str]:
         *rows, total = render.reset_preview(resets, as_table=self.has_own_view)

@@ -14,7 +14,7 @@ from kcli.command_line import confirmation, prompts
 from kcli.command_line.confirmation import Prompt
 from kcli.commands.streams_groups import render as streams_groups
 from kcli.commands.streams_groups.internal_topics import InternalTopics
-from kcli.errors import BrokerError, Failure, few_lines, few_of
+from kcli.errors import BrokerError, Failure
 from kcli.groups import lookup, reset_scope
 from kcli.groups.commit_offsets import Resets, commit_resets
 from kcli.groups.options import ResetRequest
@@ -53,11 +53,7 @@ class StreamsGroupReset(GroupReset):
 
     def select_partitions(self) -> Partitions:
         if self.request.all_topics:
-            self._warn_of_omitted_topics()
-            return {
-                name: sorted(partition for partition in offsets if partition.topic in self._inactive[name].sources)
-                for name, offsets in self.committed.items()
-            }
+            return self._committed_inputs() if self.request.scenario.is_relative else self._all_inputs()
         partitions = reset_scope.partitions_of_topics(self.admin, self.request.topic)
         lacking = [name for name in self.committed if not all(self._accepts(name, one) for one in partitions)]
         self.notes += [render.Note(f"One or more topics are not part of the group '{name}'.") for name in lacking]
@@ -65,16 +61,30 @@ class StreamsGroupReset(GroupReset):
             print_message("To set the first offsets of a new input topic, use 'kcli groups reset'.")
         return {name: () if name in lacking else partitions for name in self.committed}
 
-    def _warn_of_omitted_topics(self) -> None:
-        """As in Kafka, "all input topics" are only those in which the group has offsets."""
-        lines = [
-            f"Warning: the reset omits {few_of(sorted(omitted))}, where the group {name} has no offset. "
-            "To include an input topic, specify it by name."
+    def _all_inputs(self) -> Partitions:
+        """Return all partitions of each group's input topics. Kafka's tool omits those without a committed offset."""
+        names = sorted({topic for name in self.committed for topic in self._inactive[name].sources})
+        topics = {topic.name: topic for topic in self.admin.describe_topics(names)} if names else {}
+        partitions = dict[str, list[TopicPartition]]()
+        for name in self.committed:
+            inputs = sorted(self._inactive[name].sources & topics.keys())
+            partitions[name] = [TopicPartition(topic, part.id) for topic in inputs for part in topics[topic].partitions]
+        return self._require_any(partitions, "has no existing input topic, so no offset is reset.")
+
+    def _committed_inputs(self) -> Partitions:
+        partitions = {
+            name: sorted(partition for partition in offsets if partition.topic in self._inactive[name].sources)
             for name, offsets in self.committed.items()
-            if (omitted := self._inactive[name].sources - {partition.topic for partition in offsets})
-        ]
-        for line in few_lines(lines, reset_scope.MAX_WARNINGS):
-            print_message(line)
+        }
+        return self._require_any(partitions, "has no input offsets. Reset it to earliest, latest or a time.")
+
+    def _require_any(self, partitions: Partitions, problem: str) -> Partitions:
+        """Add an error for each group that the user has named, and that has nothing to reset."""
+        if not self.request.all_groups:
+            for name, group_partitions in partitions.items():
+                if not group_partitions:
+                    self.notes.append(render.Note(f"Group '{name}' {problem}"))
+        return partitions
 
     def _accepts(self, name: str, partition: TopicPartition) -> bool:
         """Kafka's tool requires a committed offset, but no other tool can set the first one."""
