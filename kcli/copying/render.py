@@ -21,6 +21,10 @@ NOT_READABLE = (
 TARGET_TRUNCATED = (
     "The target has lost copied records. --restart copies everything again, and appends it to the remaining records."
 )
+AFTER_OLDER_LEADER = (
+    "Run the command again when all brokers are healthy. "
+    "Only if the topic was recreated, or restored from a backup, use --restart to copy everything again."
+)
 NEW_COPY = "This copy cannot be resumed. The same command starts a new copy, and appends it to the target's records."
 AFTER_DIFFERENCES = "The same command resumes after these records. --from-offset and --until-offset copy them again."
 SCHEMA_CHOICES = (

@@ -7,7 +7,7 @@ from functools import cache
 from typing import TYPE_CHECKING, NamedTuple
 
 from kcli import guard
-from kcli.client.consumer.truncation import LogPosition, LogTruncated
+from kcli.client.consumer.truncation import LogPosition, LogTruncated, OlderLeader
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import confirmation, options, suggestions
@@ -260,6 +260,9 @@ class CopyRun:
             self._source.check_unchanged(read)
         except LogTruncated as truncation:
             truncation.advice = render.after_truncation(truncation.topic_partition, truncation.offset)
+            raise
+        except OlderLeader as failure:
+            failure.advice = render.AFTER_OLDER_LEADER
             raise
         with topics.at_target(self._request.target):
             self._target.check_unchanged(written)

@@ -5,7 +5,7 @@ from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
-from kcli.client.consumer.truncation import LogTruncated
+from kcli.client.consumer.truncation import LogTruncated, OlderLeader
 from kcli.client.model import ConfigEntry, ConfigResource, CreatedTopic, NewTopic, Topic, TopicPartition
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import plan, render
@@ -101,6 +101,9 @@ def at_target(cluster: NamedCluster) -> Iterator[None]:
             yield
         except LogTruncated as truncation:
             truncation.advice = render.TARGET_TRUNCATED
+            raise
+        except OlderLeader as failure:
+            failure.advice = render.AFTER_OLDER_LEADER
             raise
 
 

@@ -6,7 +6,7 @@ from uuid import UUID
 import pytest
 
 from kcli.client.consumer.read_log import OffsetOrigin
-from kcli.client.consumer.truncation import EpochEnd, LogPosition, LogTruncated, is_truncated
+from kcli.client.consumer.truncation import EpochEnd, LogPosition, LogTruncated, OlderLeader, is_truncated
 from kcli.client.model import TopicPartition
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.open_ranges import opened
@@ -159,6 +159,14 @@ def test_resuming_a_range_at_a_truncated_position_raises_log_truncated() -> None
         cluster.elect_unclean(T0, 20, [batch(NEW)])
         with pytest.raises(LogTruncated):
             list(source.read([whole._replace(start=30)], after=first_part.log_positions()))
+
+
+@pytest.mark.parametrize(("epoch", "failure"), [(0, LogTruncated), (1, OlderLeader)])
+def test_a_short_log_has_lost_records_unless_its_leader_is_older_than_the_position(epoch: int, failure) -> None:
+    with LogCluster({"t": 1}) as cluster, opened(cluster) as source:
+        filled(cluster)
+        with pytest.raises(failure):
+            source.check_positions({T0: LogPosition(60, epoch, is_exact=True)})
 
 
 @pytest.mark.parametrize("seed", seeds(10, thorough=50))
