@@ -42,6 +42,9 @@ NEEDS_CONFIGS = "Ask the topic's owner, or get the permission DescribeConfigs."
 TARGET_NOT_READABLE = "you have no permission to read them"
 TARGET_CORRUPT = "some of them are corrupt"
 ALLOW_DUPLICATES = "To copy the records even if that duplicates some, add --allow-duplicates."
+CUTOVER_LEAVES_RECORDS = (
+    "The groups would move without these records. Wait until the transactions have ended, and run the command again."
+)
 MAX_SHOWN = 10
 KEY_ORDER_GUIDE = "docs/guides/topics.md, 'Keep the order of keys'"
 

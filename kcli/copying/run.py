@@ -130,6 +130,8 @@ class CopyRun:
         document = run_journal.load() if run_journal and not request.restart else None
         earlier = journal.from_document(document) if document else None
         earlier = earlier and earlier._replace(history=journal.history_of(earlier))
+        # A transaction that ends after the ranges are chosen has still cut them short.
+        self._check_open_transactions()
         state = self._continued(earlier)
         copy_plan = self._plan(creations, earlier, list(state.remaining.values()))
         schemas = None if request.keeps_schema_ids else self._plan_schemas(copy_plan)
@@ -160,6 +162,16 @@ class CopyRun:
         run_journal = run_journal or self._open_journal()
         report, state = self._copy(copy_plan, run_journal, self._with_target_starts(state, copy_plan), schemas)
         return groups.commit(report, state) if groups else report
+
+    def _check_open_transactions(self) -> None:
+        """Report the records that open transactions hide. After a cutover, no later run would copy them."""
+        request = self._request
+        if request.groups:
+            if lines := self._source.open_transactions(self._topic_partitions):
+                self._note_loss("\n".join([*lines, render.CUTOVER_LEAVES_RECORDS]))
+        elif not request.follow and (request.bounds.until_ms, request.bounds.until_offset) == (None, None):
+            for warning in self._source.open_transactions(self._topic_partitions):
+                self._warn(warning)
 
     def _plan_groups(self, copy_plan: CopyPlan, earlier: CopyState | None) -> GroupMove:
         """Check that the groups can follow the copy. Raises Failure."""
@@ -372,9 +384,6 @@ class CopyRun:
             parts = _ranges_of_route(route, ranges)
             copied = [sizes[part.topic_partition].bytes for part in parts if request.filter.selects_all]
             self._retention.check_plan(route, parts, copied, self._sources.config_values(name), configs)
-        if not request.follow and (request.bounds.until_ms, request.bounds.until_offset) == (None, None):
-            for warning in source.open_transactions(self._topic_partitions):
-                self._warn(warning)
         return CopyPlan(
             routes,
             request.target.connection.named if request.target.label else None,

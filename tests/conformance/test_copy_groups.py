@@ -299,6 +299,23 @@ def test_a_running_group_without_commits_is_told_to_stop(broker, kcli) -> None:
         assert "Stop the consumers" in kcli(f"copy {topic} --to-prefix new- --create --groups {topic}")[1]
 
 
+def test_a_cutover_needs_a_confirmation_while_an_open_transaction_hides_records(broker, copy, kcli) -> None:
+    source, target = consumed_topic(broker, 7), create_topic(broker.bootstrap)
+    producer = confluent_kafka.Producer({"bootstrap.servers": broker.bootstrap, "transactional.id": source})
+    producer.init_transactions(WAIT_S)
+    producer.begin_transaction()
+    producer.produce(source, b"in the transaction")
+    producer.flush(WAIT_S)
+    produce(broker.bootstrap, source, [b"behind it"])
+    line = f"{source} --to-topic {target} --groups {source}"
+    _, err, code = kcli(f"copy {line}")
+    assert (code, "The groups would move without these records." in err) == (1, True)
+    assert (consume(broker.bootstrap, target), committed(broker, source, target)) == ([], {})
+    producer.commit_transaction(WAIT_S)
+    until(lambda: not copy(f"{line} --dry-run")["warnings"], WAIT_S, "the last stable offset")
+    assert copy(line)["groups"][0]["partitions"][0]["backlog"] == 295
+
+
 def test_no_group_is_moved_by_a_copy_that_has_stopped(broker, copy) -> None:
     source, target = consumed_topic(broker, 0), create_topic(broker.bootstrap, retention_bytes="500")
     data = copy(f"{source} --to-topic {target} --grep value --groups {source}", exit_code=1)

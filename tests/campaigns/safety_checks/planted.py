@@ -427,6 +427,17 @@ KEEPING_DATA = (
         tests=("tests/conformance/test_copy_groups.py::test_groups_leave_a_read_only_cluster_only_without_members",),
     ),
     GuardBug(
+        name="a-cutover-ignores-open-transactions",
+        file="kcli/copying/run.py",
+        old="if lines := self._source.open_transactions(self._topic_partitions):",
+        new="if lines := []:",
+        harm="a cutover leaves the records behind an open transaction in the source",
+        tests=(
+            "tests/conformance/test_copy_groups.py::"
+            "test_a_cutover_needs_a_confirmation_while_an_open_transaction_hides_records",
+        ),
+    ),
+    GuardBug(
         name="a-copy-misses-its-late-records",
         file="kcli/copying/duplicates.py",
         old="if time_ms >= self._oldest_ms or not self._unread:",
