@@ -149,8 +149,6 @@ class DuplicateSearch(NamedTuple):
 
     def search(self, ranges: Sequence[OffsetRange], logs: Sequence[OffsetRange], *, is_compacted: bool) -> Findings:
         """Return the risks of copying `ranges` to the topic whose partitions have the offsets `logs`."""
-        if self.allows_duplicates and not is_compacted:
-            return Findings()
         topic = logs[0].topic
         index = TargetIndex(tracks_keys=is_compacted, changes_ids=self.changes_ids)
         duplicates = newer_values = None

@@ -96,7 +96,7 @@ class GroupMove:
                 backlog = max(logs[tp].end - max(logs[tp].start, _offset(committed)), 0)
                 moves.append(PartitionMove(tp, committed and committed.offset, None, backlog))
             results.append(GroupResult(group, moves, self._active_before.get(group)))
-        advice = render.STOP_CONSUMERS if self._active_before else None
+        advice = render.STOP_CONSUMERS if self._active_before else report.advice
         return render.with_groups(report._replace(advice=advice), results, (), dry_run=True)
 
     def overwritten_offsets(self, earlier: CopyState | None) -> list[str]:

@@ -42,6 +42,8 @@ NEEDS_CONFIGS = "Ask the topic's owner, or get the permission DescribeConfigs."
 TARGET_NOT_READABLE = "you have no permission to read them"
 TARGET_CORRUPT = "some of them are corrupt"
 ALLOW_DUPLICATES = "To copy the records even if that duplicates some, add --allow-duplicates."
+ADD_YES = "To confirm, add --yes."
+NEEDS_CONFIRMATION = "This copy needs a confirmation."
 CUTOVER_LEAVES_RECORDS = (
     "The groups would move without these records. Wait until the transactions have ended, and run the command again."
 )
@@ -301,6 +303,13 @@ def has_newer_values(topic: str, keys: int) -> str:
 
 def may_have_newer_values(topic: str, reason: str) -> str:
     return f"The copy may replace newer values of {topic}: it has records that are as new, and {reason}."
+
+
+def not_searched(topic: str, limit: int) -> str:
+    return (
+        f"It is unknown whether the copy would duplicate or replace records of {topic}: "
+        f"a dry run does not read more than {format_size(limit)}. The copy checks that before it writes."
+    )
 
 
 def too_much_to_compare(limit: int) -> str:

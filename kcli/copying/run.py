@@ -26,7 +26,7 @@ from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges import key_hash
 from kcli.records.ranges.identity import Replaced
 from kcli.records.ranges.offset_range import Bounds, OffsetRange, total
-from kcli.records.ranges.options import confirm_size
+from kcli.records.ranges.options import LARGE_BYTES, confirm_size
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli.records.resumable.run_journal import RunJournal
@@ -143,11 +143,10 @@ class CopyRun:
         copy_plan = copy_plan._replace(warnings=list(self._warnings), subjects=schemas.subjects if schemas else ())
         lines = render.plan_lines(copy_plan, dry_run=request.dry_run)
         if request.dry_run:
-            text = join_lines((*lines, *copy_plan.warnings))
-            report = Report(text, render.data(copy_plan, None))
+            report = self._preview(copy_plan, earlier, lines)
             return groups.with_preview(report, copy_plan.ranges) if groups else report
         confirm_size(copy_plan.estimate, yes=request.yes)
-        self._confirm_risks([] if request.restart else self._search_targets(copy_plan, earlier))
+        self._confirm_risks(self._search_targets(copy_plan, earlier))
         for line in (*lines, *copy_plan.warnings):
             if request.yes or line not in self._losses:
                 print_message(line)
@@ -162,6 +161,15 @@ class CopyRun:
         run_journal = run_journal or self._open_journal()
         report, state = self._copy(copy_plan, run_journal, self._with_target_starts(state, copy_plan), schemas)
         return groups.commit(report, state) if groups else report
+
+    def _preview(self, copy_plan: CopyPlan, earlier: CopyState | None, lines: Sequence[str]) -> Report:
+        """Return the report of a dry run, with every risk for which the copy would ask. Raises Failure."""
+        prompt, advice = self._risk_prompt(self._search_targets(copy_plan, earlier))
+        copy_plan = copy_plan._replace(warnings=list(dict.fromkeys([*self._warnings, *prompt.lines])))
+        report = Report(join_lines((*lines, *copy_plan.warnings)), render.data(copy_plan, None))
+        if prompt.lines and not prompt.yes:
+            return report._replace(advice=f"{render.NEEDS_CONFIRMATION} {advice}")
+        return report
 
     def _check_open_transactions(self) -> None:
         """Report the records that open transactions hide. After a cutover, no later run would copy them."""
@@ -442,6 +450,10 @@ class CopyRun:
         A journal rules out duplicates, but other producers may have written newer values since the last copied record.
         """
         request = self._request
+        if request.restart:
+            return []
+        # Only the real run asks before it reads that much.
+        may_read = not request.dry_run or copy_plan.estimate.bytes <= LARGE_BYTES
         search = DuplicateSearch(
             self._source,
             self._target,
@@ -460,10 +472,14 @@ class CopyRun:
         all_findings = []
         for topic in sorted({log.topic for log in all_logs if log.length}):
             findings = Findings()
-            if not request.yes:
+            is_compacted = plan.may_be_compacted(self._target_configs[topic])
+            is_needed = not request.yes and (is_compacted or not search.allows_duplicates)
+            if is_needed and may_read:
                 logs = [log for log in all_logs if log.topic == topic and log.length]
                 ranges = [part for part in copy_plan.ranges if request.names[part.topic] == topic]
-                findings = search.search(ranges, logs, is_compacted=plan.may_be_compacted(self._target_configs[topic]))
+                findings = search.search(ranges, logs, is_compacted=is_compacted)
+            elif is_needed:
+                self._warn(render.not_searched(topic, LARGE_BYTES))
             if not (earlier or any(findings)):
                 print_message(render.not_empty(topic))
             all_findings.append(findings)
@@ -471,6 +487,14 @@ class CopyRun:
 
     def _confirm_risks(self, all_findings: Sequence[Findings]) -> None:
         """Ask before a copy that can lose or duplicate records. Raises Failure."""
+        prompt, advice = self._risk_prompt(all_findings)
+        if prompt.lines and prompt.lacks_yes:
+            raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} {advice}")
+        if prompt.lines:
+            confirmation.confirm(prompt)
+
+    def _risk_prompt(self, all_findings: Sequence[Findings]) -> tuple[confirmation.Prompt, str]:
+        """Return the prompt for the copy's risks, which has no lines if there are none, and how to confirm them."""
         request = self._request
         duplicates = [findings.duplicates for findings in all_findings if findings.duplicates]
         losses = [*self._losses, *(findings.newer_values for findings in all_findings if findings.newer_values)]
@@ -479,10 +503,7 @@ class CopyRun:
             run_journal = self._journal(self._targets.topics)
             lines += related_copies.advice(run_journal.subject, run_journal.saved_subjects())
         prompt = confirmation.required(lines, "Copy anyway?", request.yes, where=request.target.name)
-        if duplicates and not losses and prompt.lacks_yes:
-            raise Failure("\n".join(lines), f"{NOTHING_CHANGED} {render.ALLOW_DUPLICATES}")
-        if prompt.lines:
-            confirmation.confirm(prompt)
+        return prompt, render.ADD_YES if losses else render.ALLOW_DUPLICATES
 
     def _copy(
         self, copy_plan: CopyPlan, run_journal: RunJournal, state: CopyState, schemas: SchemaPlan | None

@@ -452,6 +452,21 @@ def test_an_earlier_copy_is_recognized_in_another_partition(broker, kcli) -> Non
     assert (code, "add --allow-duplicates." in err, contents(broker, target)) == (1, True, [])
 
 
+def test_a_dry_run_reports_the_duplicates_for_which_the_copy_would_ask(broker, copy, kcli) -> None:
+    source, target = (create_topic(broker.bootstrap) for _ in range(2))
+    produce(broker.bootstrap, source, VALUES)
+    copy(f"{source} --to-topic {target} --until-offset 50")
+    line = f"{source} --to-topic {target} --dry-run"
+    out, err, code = kcli(f"copy {line}")
+    assert (code, f"{target} already has a record that would be copied" in out) == (0, True)
+    assert err == (
+        "This copy needs a confirmation. To copy the records even if that duplicates some, add --allow-duplicates.\n"
+    )
+    assert copy(line)["warnings"][0].startswith(f"{target} already has a record")
+    assert [copy(f"{line} {option}")["warnings"] for option in ("--from-offset 50", "--allow-duplicates")] == [[], []]
+    assert len(contents(broker, target)) == 50
+
+
 def test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones(broker, copy, kcli) -> None:
     older, newer, target = (create_topic(broker.bootstrap, cleanup_policy="compact") for _ in range(3))
     for topic, age in ((older, 3), (target, 2), (newer, 1)):
