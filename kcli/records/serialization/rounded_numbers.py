@@ -34,6 +34,13 @@ def may_be_rounded(integer: int) -> bool:
     return integer in _texts_of_double(Decimal(integer))
 
 
+def shows_rounding(edited: JsonValue, original: JsonValue) -> bool:
+    """Return whether a large integer of `original` is missing in `edited`, which has its rounded text instead."""
+    numbers = set(map(_decimal, _numbers(edited)))
+    missing = set(map(Decimal, large_integers(original))) - numbers
+    return any(not numbers.isdisjoint(_texts_of_double(integer)) for integer in missing)
+
+
 def rounded_in_text(text: bytes) -> set[int]:
     """Return the large integers of a text that may have been rounded, without their signs."""
     integers = map(int, _LONG_DIGITS.findall(text))

@@ -139,6 +139,16 @@ def test_neighbors_with_one_double_are_restored_by_name_but_not_in_an_edited_lis
         way.produced(through_jq(way.line(order), lambda value: value["items"].reverse()))
 
 
+def test_a_line_without_a_checksum_is_rejected_if_its_bytes_show_the_rounding(way):
+    order = ORDER | {"id": 7, "items": [{"id": ID + 1, "note": "a"}, {"id": ID + 2, "note": "b"}]}
+    line = with_fields(way.line(order), value_checksum=None)
+    with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID} in value_decoded may have been rounded") as raised:
+        way.produced(through_jq(line, lambda value: value["items"].reverse()))
+    assert raised.value.advice.endswith("remove the fields value and value_base64 of that line.")
+    edited = order | {"items": [{"id": ROUNDED_ID, "note": "a"}]}
+    assert way.produced(with_fields(line, value_decoded=edited, value=None, value_base64=None))[0] == way.data(edited)
+
+
 def test_a_conversion_rejects_rounded_numbers_but_not_a_number_that_looks_so(tmp_path):
     way = Way("avro ID", tmp_path)
     way.options = "--schema json"
@@ -162,16 +172,14 @@ COPIES = [
 
 
 @pytest.mark.parametrize("copy", COPIES)
-@pytest.mark.parametrize("name", ["avro ID", "json ID", "json", "msgpack"])
-def test_a_copy_of_a_rounded_number_is_sent_only_without_the_checksum(name, copy, tmp_path):
-    way = Way(name, tmp_path)
+def test_a_copy_of_a_rounded_number_is_sent_only_without_the_checksum(way, copy):
     line = with_fields(through_jq(way.line(ORDER)), **copy)
     with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID} in value_decoded was rounded, .* has a copy of it"):
         way.produced(line)
     assert way.produced(with_fields(line, value_checksum=None))[0]
 
 
-def test_a_copy_of_a_rounded_number_gets_one_warning_with_a_schema_file(tmp_path):
+def test_a_copy_of_a_rounded_number_gets_one_warning_without_the_consumers_schema_file(tmp_path):
     line = with_fields(through_jq(Way("file", tmp_path).line(ORDER)), key=ROUNDED_ID)
     _, (warning,) = produced_records([line, line], "")
     assert f"{ROUNDED_ID} may have been rounded, as by jq, and copied from value_decoded" in warning
@@ -184,6 +192,13 @@ def test_a_key_with_the_exact_id_is_no_rounded_copy(name, order_id, tmp_path):
     line = with_fields(through_jq(way.line(ORDER | {"id": order_id})), key=str(order_id))
     (sent,), warnings = produced_records([line], "", way.registry_url)
     assert (sent.key, warnings) == (b"%d" % order_id, [])
+
+
+@pytest.mark.parametrize("order_id", [ID, ROUNDED_ID])
+def test_the_schema_file_shows_that_a_key_has_the_exact_id(order_id, tmp_path):
+    way = Way("file", tmp_path)
+    line = with_fields(through_jq(way.line(ORDER | {"id": order_id})), key=str(order_id))
+    assert way.produced(line)[0] == way.data(ORDER | {"id": order_id})
 
 
 def test_no_advice_sends_a_value_that_jq_has_parsed_and_rounded(tmp_path):
