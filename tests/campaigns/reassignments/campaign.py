@@ -11,7 +11,7 @@ from kcli.client.model import TopicPartition
 from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.reassignments.runs.decisions.next_batch import NEVER, UNDER_REPLICATED
-from kcli.reassignments.runs.observer import ROUNDS_PER_FULL_LISTING, SURVEYED_PARTITIONS_PER_ROUND
+from kcli.reassignments.runs.observer import SURVEYED_PARTITIONS_PER_ROUND
 from kcli.reassignments.runs.stopping import Stop
 from kcli_protocol.errors import ErrorCode
 from tests.campaigns.reassignments.admin import ModelAdmin
@@ -53,6 +53,7 @@ class Actor(Operator):
         self.may_change_throttles = throttle is not None
         self.is_rolling_back = False
         self.rejection = None
+        self.rows_before_starts = 0  # the replicas of brokers with several disks, each time that copies to them start
         self.trouble = None  # the number of requests until a fault, and the exception to raise
 
     @property
@@ -61,7 +62,12 @@ class Actor(Operator):
 
     def play_round(self):
         had_trouble = self.trouble is not None
-        self.step(1000 * self._campaign.cluster.now_s)
+        cluster = self._campaign.cluster
+        self.step(1000 * cluster.now_s)
+        starts = self.run.decision.actions.start if self.run else ()
+        for broker in {broker for start in starts for broker in start.copy.receivers}:
+            if len(cluster.disks[broker]) > 1:
+                self.rows_before_starts += len(cluster.hosted[broker])
         if self.run and self.options.throttle and not had_trouble:
             self._campaign.rules.after_round(copy.topic_partition for copy in self.run.decision.moving)
 
@@ -218,14 +224,14 @@ class Campaign:
 
     def _run_to_end(self):
         running = [actor for actor in self.actors if actor.run]
-        rows_before = [actor.admin.rows_read for actor in running]
+        rows_before = [actor.admin.rows_read - actor.rows_before_starts for actor in running]
         rounds = 0
         while any(actor.run for actor in self.actors):
             assert rounds < MAX_ROUNDS, "a run does not end"
             rounds += 1
             self._round()
         for actor, before in zip(running, rows_before, strict=True):
-            self._check_cost(actor, actor.admin.rows_read - before, rounds)
+            self._check_cost(actor, actor.admin.rows_read - actor.rows_before_starts - before, rounds)
         self.rules.check_disks(self.cluster.tick(DELETE_DELAY_S))
 
     def _check_cost(self, actor, rows, rounds):
@@ -234,7 +240,6 @@ class Campaign:
         replicas = 4 * sum(len(operator.targets) for operator in self.actors)
         survey = 2 * max(SURVEYED_PARTITIONS_PER_ROUND, len(actor.targets))
         once = 6 * self.counts["partitions"]
-        survey += once // ROUNDS_PER_FULL_LISTING
         assert rows <= once + rounds * (topics + replicas + survey), f"{rounds} rounds have read {rows} rows"
 
     def _judge(self, actor):

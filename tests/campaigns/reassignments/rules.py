@@ -3,7 +3,6 @@
 import math
 import re
 
-from kcli.reassignments.runs.observer import ROUNDS_PER_FULL_LISTING
 from tests.campaigns.reassignments.cluster import CORDONS, DIRECTORY_RATE, MIN_ISR
 from tests.campaigns.reassignments.disturbances import TOOL_RATES
 
@@ -16,8 +15,6 @@ class Rules:
         self._max_disk = max_disk
         # For each copy that an operator has begun with a throttle: the rate, and the brokers that were alive then.
         self._throttled = {}
-        self._actors = set()
-        self._unnoticed_until_s = {}  # by broker and path
         self._lifted = set()  # the copies whose throttle another client has changed since their run's last round
 
     def note_lifted_throttles(self):
@@ -30,15 +27,9 @@ class Rules:
         self._lifted -= {move.topic_partition for move in moves if self._cluster.running.issuperset(move.replicas)}
 
     def before_request(self, actor, name, arguments):
-        self._note_request(actor, name, arguments)
-        self._check_request(actor, name, arguments)
-
-    def _note_request(self, actor, name, arguments):
-        self._actors.add(actor)
-        if name == "alter_replica_log_dirs":
-            self._note_relocations(*arguments)
-        elif name == "incremental_alter_configs":
+        if name == "incremental_alter_configs":
             self._note_restored_rates(arguments[0])
+        self._check_request(actor, name, arguments)
 
     def _check_request(self, actor, name, arguments):
         if name == "alter_partition_reassignments":
@@ -65,12 +56,6 @@ class Rules:
                     assert re.search(r"(^|,)0\d", present), (
                         f"a run without a throttle changes the unmarked {change.name}"
                     )
-
-    def _note_relocations(self, broker, paths):
-        """No request lists the moves between log directories, so other operators notice them only at a full listing."""
-        for tp, path in paths.items():
-            if (partition := self._cluster.partition(tp)) and broker in partition.logs:
-                self._unnoticed_until_s[broker, path] = self._cluster.now_s + ROUNDS_PER_FULL_LISTING * ROUND_S
 
     def _note_restored_rates(self, changes):
         """A run that ends restores the rate that it has found, even if Kafka's tool has set it."""
@@ -138,10 +123,6 @@ class Rules:
         """
         for log in (log for log in grown_logs if not (log.disk.is_hidden or log.began_hidden)):
             disk = log.disk
-            if len(self._actors) > 1 and self._cluster.now_s <= self._unnoticed_until_s.get(
-                (disk.broker, disk.path), 0
-            ):
-                continue
             copied = disk.used - (disk.written - log.written_before)
             is_empty = log.size <= disk.written - log.written_before
             assert is_empty or copied <= self._max_disk * disk.capacity, (

@@ -4,8 +4,9 @@ import pytest
 
 from kcli.client.model import TopicPartition
 from kcli.errors import BrokerError, Failure
+from kcli.reassignments.runs.observer import SURVEYED_PARTITIONS_PER_ROUND
 from kcli_protocol.errors import ErrorCode
-from tests.campaigns.reassignments.cluster import Disk
+from tests.campaigns.reassignments.cluster import DIRECTORY_RATE, Disk
 from tests.campaigns.reassignments.layouts import MB
 from tests.campaigns.reassignments.stories import options, plan
 from tests.support.call_counts import counted_calls
@@ -85,6 +86,67 @@ def test_a_new_replica_is_created_in_a_directory_with_room(story):
     story.ann.apply(plan(t=[(1,)]))
     story.play(1, story.ann)
     assert story.cluster.partition(TopicPartition("t", 0)).logs[1].disk.path == "/b"
+
+
+def two_disks_in_a_large_cluster(story):
+    """Give broker 1 two disks, of which only /b has room. Surveys are rare, so polls list only the plan's replicas."""
+    story.cluster.disks[1] = [Disk(1, "/a", 1000 * MB)]
+    story.topic("bobs", (1,), megabytes=800)
+    story.cluster.disks[1].append(Disk(1, "/b", 1000 * MB))
+    story.cluster.configs["broker", "1"][DIRECTORY_RATE] = str(MB)
+    story.topic("idle", *[(3,)] * 10 * SURVEYED_PARTITIONS_PER_ROUND, megabytes=0)
+
+
+def move_bobs_replica_to_b(story):
+    story.bob.admin.alter_replica_log_dirs({1: {TopicPartition("bobs", 0): "/b"}})
+
+
+def test_no_copy_starts_to_a_disk_that_a_move_between_log_directories_has_just_taken(story):
+    two_disks_in_a_large_cluster(story)
+    story.topic("t", (0,), (0,), megabytes=300)
+    story.ann.apply(plan(t=[(2,), (1,)]), options(100, batch_size=1))
+    story.play(1, story.ann)
+    move_bobs_replica_to_b(story)
+    story.play(7, story.ann)
+    assert story.replicas("t") == [(2,), (0,)]
+    assert len(story.sent("alter_partition_reassignments")) == 1
+
+
+def test_a_copy_is_cancelled_at_the_next_survey_if_a_move_between_log_directories_takes_its_room(story):
+    two_disks_in_a_large_cluster(story)
+    story.topic("t", (0,), megabytes=300)
+    story.ann.apply(plan(t=[(1,)]), options(1))
+    story.play(1, story.ann)
+    move_bobs_replica_to_b(story)
+    story.play(10, story.ann)
+    assert "Cancelled the reassignments in progress: t-0." in story.ann.output
+
+
+def test_a_poll_that_starts_no_copy_lists_only_the_replicas_of_the_plan(story):
+    two_disks_in_a_large_cluster(story)
+    story.topic("others", *[(1,)] * 100, megabytes=0)
+    story.topic("t", (0,), (0,), megabytes=100)
+    story.ann.apply(plan(t=[(1,), (1,)]), options(1, batch_size=1))
+    story.play(1, story.ann)
+    rows_before = story.ann.admin.rows_read
+    story.play(5, story.ann)
+    assert story.ann.admin.rows_read - rows_before < 100
+
+
+def test_no_copy_starts_to_a_broker_with_two_disks_that_fails_to_list_all_replicas(story):
+    two_disks_in_a_large_cluster(story)
+    story.topic("t", (0,))
+    story.ann.apply(plan(t=[(1,)]), options(broker_timeout_ms=2_000))
+    describe = story.ann.admin._describe_log_dirs
+
+    def describe_only_some(broker, *, partitions=None):
+        if partitions is None:
+            raise BrokerError(ErrorCode.REQUEST_TIMED_OUT)
+        return describe(broker, partitions=partitions)
+
+    story.ann.admin._describe_log_dirs = describe_only_some
+    (failure,) = story.finish(story.ann).failures
+    assert ("broker 1, which does not respond" in failure, story.replicas("t")) == (True, [(0,)])
 
 
 def test_pending_moves_are_placed_on_disks_only_when_one_of_them_can_start(story):

@@ -876,6 +876,14 @@ MOVING = (
         tests=(DISK_TESTS,),
     ),
     GuardBug(
+        name="a-copy-ignores-a-new-move-between-directories",
+        file="kcli/reassignments/runs/observer.py",
+        old="unseen.add(broker)",
+        new="pass",
+        harm="a new replica and another operator's move overfill a disk",
+        tests=(DISK_TESTS,),
+    ),
+    GuardBug(
         name="the-broker-chooses-the-directory",
         file="kcli/reassignments/runs/run.py",
         old="paths[broker][start.copy.topic_partition] = path",
