@@ -22,6 +22,7 @@ from kcli_protocol.kernels import COMPILER_OPTIONS
 
 SERVE_S = 330.0  # for nodes to stop, and to start again
 CHECK_INTERVAL_S = 2.0  # between two checks whether started nodes have ended
+WAITING = "Waiting until the cluster is healthy "
 
 
 def serve(

@@ -232,7 +232,8 @@ def test_hosts_up_adds_a_new_inventory_host_under_systemd(tmp_path: Path) -> Non
         assert joined.stderr.startswith("h1 is still running with its old config or version: restarting it would lose")
         assert (states(admin), joined.returncode) == ({"h1": "running", "h2": "running"}, 1)
         assert admin.sh("kcli hosts restart --yes") == "h1  restarted\nh2  restarted\n"
-        until(lambda: "Nothing to change." in admin.run("kcli hosts up").stdout, 60, "the nodes to be as described")
+        assert states(admin) == {"h1": "running", "h2": "running"}
+        assert "Nothing to change." in admin.sh("kcli hosts up")
         assert admin.sh("kcli hosts stop --yes") == "h1  stopped\nh2  stopped\n"
         assert "node 2" in admin.sh("kcli hosts logs h2")
 
