@@ -34,6 +34,7 @@ class Scope(NamedTuple):
     is_partial   whether the throttles outside `places` stay as they are
     may_be_dead  whether a throttle on a broker that is down is only a note, and no failure
     topics_only  at controllers, which report neither rates nor all topics: the topics to release
+    is_sweep     whether the command has no plan, so that every broker and topic that it cannot read is reported
     """
 
     entries: Entries = ()
@@ -42,6 +43,7 @@ class Scope(NamedTuple):
     is_partial: bool = False
     may_be_dead: bool = False
     topics_only: Collection[str] | None = None
+    is_sweep: bool = False
 
     def concerns(self, keys: Iterable[ConfigKey]) -> set[ConfigKey]:
         if self.places is None:
@@ -53,9 +55,10 @@ class Scope(NamedTuple):
 class Forecast(NamedTuple):
     """A release that is decided, and not sent yet.
 
-    own     what this machine has set
-    unread  the configs that this machine has set and cannot read now, with the reason
-    dead    the brokers that are down, and may have a throttle that would go
+    own         what this machine has set
+    unread      the configs that this machine has set and cannot read now, with the reason
+    dead        the brokers that are down, and may have a throttle that would go
+    unreadable  in a sweep, the other live brokers and the topics whose throttles are unknown
     """
 
     cluster: ClusterThrottles
@@ -64,15 +67,11 @@ class Forecast(NamedTuple):
     own: marks.OwnThrottles
     unread: Mapping[ConfigKey, Failure]
     dead: frozenset[int]
+    unreadable: LeftoverThrottles = NOWHERE
 
     @property
     def changed(self) -> LeftoverThrottles:
         return places(self.release.changes)
-
-    @property
-    def unreadable(self) -> LeftoverThrottles:
-        """The live brokers whose rates are unknown."""
-        return places(throttle_configs.rate_keys(self.cluster.alive) - self.cluster.configs.keys())
 
     @property
     def notes(self) -> list[str]:
@@ -82,6 +81,7 @@ class Forecast(NamedTuple):
             *render.planned_remaining_throttles(places(self.release.in_use).without(self.changed)),
             *render.planned_unreachable_throttles(self.dead),
             *_replaced_elsewhere(self.release.elsewhere),
+            *_unknown_leftovers(self.unreadable),
         ]
 
 
@@ -118,7 +118,7 @@ def forecast(admin: Admin, scope: Scope, ending: Collection[TopicPartition] = ()
     if scope.topics_only is not None:
         cluster = _read_at_controllers(admin, scope.topics_only, written, ending)
         return Forecast(cluster, decide_release(cluster, entries), entries, own, {}, frozenset())
-    cluster, unresponsive = _read_cluster(admin, scope, written, ending)
+    cluster, topics, unresponsive = _read_cluster(admin, scope, written, ending)
     release = decide_release(cluster, entries, scope.foreign)
     if scope.is_partial:
         changes = {key: release.changes[key] for key in scope.concerns(release.changes)}
@@ -134,13 +134,21 @@ def forecast(admin: Admin, scope: Scope, ending: Collection[TopicPartition] = ()
             unread[key] = Unreachable("it does not respond")
         elif not (scope.may_be_dead or int(key.name) in removed):
             unread[key] = Failure("it is not alive")
-    return Forecast(cluster, release, entries, own, unread, frozenset(dead - removed))
+    swept = _config_keys(cluster.alive, topics) if scope.is_sweep else set()
+    unreadable = places(swept - cluster.configs.keys() - unread.keys())
+    return Forecast(cluster, release, entries, own, unread, frozenset(dead - removed), unreadable)
+
+
+def _config_keys(brokers: Collection[int], topics: Iterable[str]) -> set[ConfigKey]:
+    """Return the keys whose absence shows that the throttles of these brokers and topics are unknown."""
+    lists = {ConfigKey("topic", topic, throttle_configs.FOLLOWERS) for topic in topics}
+    return throttle_configs.rate_keys(brokers) | lists
 
 
 def _read_cluster(
     admin: Admin, scope: Scope, written: ThrottleConfigs, ending: Collection[TopicPartition]
-) -> tuple[ClusterThrottles, set[int]]:
-    """Return all throttles, and the brokers that do not respond.
+) -> tuple[ClusterThrottles, set[str], set[int]]:
+    """Return all throttles, all topics, and the brokers that do not respond.
 
     written  what this machine has set. It stands for the configs whose values the user cannot see
     """
@@ -162,7 +170,7 @@ def _read_cluster(
     for partition in moves.keys() & ending:
         del moves[partition]
         partitions.pop(partition, None)
-    return ClusterThrottles(configs, alive, [*moves.values()], relocations, partitions), unresponsive
+    return ClusterThrottles(configs, alive, [*moves.values()], relocations, partitions), topics, unresponsive
 
 
 def _read_at_controllers(
@@ -272,7 +280,9 @@ def _result(
     command = unthrottle_command() if release.deleted else leftovers
     dead = sorted(planned.dead.difference(places(failures).brokers))
     notes += [render.throttle_of_dead_broker(broker, command) for broker in dead]
-    if any(unknown := _unknown_places(scope, planned)):
+    if scope.is_sweep:
+        notes += _unknown_leftovers(planned.unreadable)
+    elif any(unknown := _unknown_places(scope, planned)):
         notes.append(render.unreadable_throttles(unknown))
     return ClearedThrottles(
         places=places(cleared),
@@ -284,7 +294,6 @@ def _result(
         is_own_in_use=not own_keys.isdisjoint(in_use),
         after=release.after,
         idle=places(release.idle - rejections.keys()),
-        unreadable=planned.unreadable,
     )
 
 
@@ -295,11 +304,13 @@ def _restored_rates(changes: ConfigChanges, release: Release) -> dict[ConfigKey,
 
 def _unknown_places(scope: Scope, planned: Forecast) -> LeftoverThrottles:
     """Return where a plan may have a throttle that this user cannot see."""
-    configs = planned.cluster.configs
-    keys = throttle_configs.rate_keys(planned.release.named.intersection(planned.cluster.alive))
-    if scope.foreign and scope.topics_only is None:
-        keys.update(ConfigKey("topic", target.topic, throttle_configs.FOLLOWERS) for target in scope.foreign.targets)
-    return places(keys - configs.keys() - planned.unread.keys())
+    targets = scope.foreign.targets if scope.foreign and scope.topics_only is None else ()
+    keys = _config_keys(planned.release.named.intersection(planned.cluster.alive), (target.topic for target in targets))
+    return places(keys - planned.cluster.configs.keys() - planned.unread.keys())
+
+
+def _unknown_leftovers(unreadable: LeftoverThrottles) -> list[str]:
+    return [render.unknown_leftovers(unreadable, unthrottle_command("--leftovers"))] if any(unreadable) else []
 
 
 def _uncleared(failures: Mapping[ConfigKey, Failure]) -> list[str]:

@@ -137,6 +137,25 @@ def test_leftovers_are_unknown_to_a_user_who_may_not_read_rates(story, ann, bob)
     assert (output, "It is unknown whether kcli has left a throttle" in errors) == ("", True)
 
 
+@pytest.mark.parametrize(
+    ("denies_brokers", "denies_topics", "places"),
+    [(True, True, "brokers 0,1,2,3 and topic a"), (True, False, "brokers 0,1,2,3"), (False, True, "topic a")],
+)
+def test_stop_says_which_throttles_it_cannot_read(story, ann, bob, denies_brokers, denies_topics, places):
+    story.topic("a", (0,))
+    story.ann.admin.denies_broker_configs = denies_brokers
+    story.ann.admin.denies_topic_configs = denies_topics
+    bob("execute PLAN --throttle 1MB", a=[(1,)])
+    for line in ("stop --dry-run", "stop --yes", "stop --yes"):  # at last, no partition is moving
+        _, errors = ann(line)
+        assert f"It is unknown whether kcli has left a throttle on {places}, because" in errors
+        assert "run: kcli reassign unthrottle --leftovers" in errors
+    assert story.replicas("a") == [(0,)]
+    story.ann.admin.denies_broker_configs = story.ann.admin.denies_topic_configs = False
+    ann("unthrottle --leftovers")
+    assert story.configs() == {}
+
+
 @pytest.mark.parametrize("option", ["", "--dry-run"])
 def test_a_throttled_run_fails_before_any_change_if_the_user_may_not_read_rates(story, ann, permanent, option):
     story.topic("b", (0,))
