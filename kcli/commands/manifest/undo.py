@@ -6,7 +6,7 @@ import click
 
 from kcli.changes import change_history
 from kcli.changes.journal import UNDO
-from kcli.changes.later_passwords import later_password
+from kcli.changes.later_passwords import OTHER_MACHINES, later_password
 from kcli.client.admin import Admin
 from kcli.client.connection import Connection
 from kcli.command_line import options
@@ -17,7 +17,7 @@ from kcli.manifests.applying import Job, Mode, Target
 from kcli.manifests.cluster_state import read_state
 from kcli.manifests.journal import DONE, JOURNAL, RUNNING, Run, Task
 from kcli.manifests.kinds.topics import moves_in_progress
-from kcli.manifests.model import REPLICAS, TOPICS, USERS, Plan, Resource
+from kcli.manifests.model import REPLICAS, TOPICS, USERS, Plan, Resource, Step
 from kcli.manifests.plan.undo import moved_topics, plan_undo, without_losses
 from kcli.printing import print_message
 from kcli.reassignments.runs.apply_options import ApplyOptions
@@ -111,7 +111,10 @@ def _plan(target: Target, run: Run, mode: Mode) -> Plan:
         for mechanism in fields
         if resource.section == USERS and later_password(run.cluster_id, run.id, resource.name, mechanism)
     }
-    plan = plan_undo(run.record, state, replaced_passwords)._replace(warnings=warnings)
+    plan = plan_undo(run.record, state, replaced_passwords)
+    if any(change.step is Step.DELETE_PASSWORDS for change in plan.changes):
+        warnings += (OTHER_MACHINES,)
+    plan = plan._replace(warnings=warnings)
     if moving := _still_moving(target.admin, run):
         plan = plan._replace(
             rejections=(f"The replicas of {few_of(moving)} are still being reassigned. Wait for that to finish.",)

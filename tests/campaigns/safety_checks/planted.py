@@ -232,6 +232,14 @@ PROTECTION = (
         tests=("tests/unit/kcli/changes/test_later_passwords.py",),
     ),
     GuardBug(
+        name="an-undo-deletes-a-password-without-confirmation",
+        file="kcli/commands/configs/alter.py",
+        old="undo.overwrites or deletes_passwords",
+        new="undo.overwrites",
+        harm="a script deletes a password that another machine has set",
+        tests=("tests/unit/kcli/changes/test_later_passwords.py",),
+    ),
+    GuardBug(
         name="the-monitor-takes-any-context-name",
         file="kcli/monitor/command_requests.py",
         old='if fields.get(CONTEXT_NAME, "").strip() != mark.context:',

@@ -26,7 +26,7 @@ def first_entry(tool):
     return min(journal.entry_ids(tool), key=journal.entry_order)
 
 
-@pytest.mark.parametrize("later", [[SET], [DELETE, SET], ["kcli configs undo", SET], [APPLY]])
+@pytest.mark.parametrize("later", [[SET], [DELETE, SET], ["kcli configs undo --yes", SET], [APPLY]])
 def test_the_undo_of_an_added_password_keeps_a_later_one(script, later):
     for line in (SET, *later):
         script(line)
@@ -41,7 +41,7 @@ def test_the_undo_of_an_added_password_keeps_a_later_one(script, later):
     "later",
     [
         [SET.replace("ann", "bob")],
-        [SET.replace("512", "256"), "kcli configs undo"],
+        [SET.replace("512", "256"), "kcli configs undo --yes"],
         ["kcli configs --alter --user ann --add-config request_percentage=5"],
         [DELETE],
     ],
@@ -49,7 +49,21 @@ def test_the_undo_of_an_added_password_keeps_a_later_one(script, later):
 def test_other_changes_do_not_prevent_the_undo_of_an_added_password(script, later):
     for line in (SET, *later):
         script(line)
-    assert "exit 1" not in script(f"kcli configs undo {first_entry('configs')}")
+    assert "exit 1" not in script(f"kcli configs undo {first_entry('configs')} --yes")
+    assert not script.world.passwords.get("ann")
+
+
+@pytest.mark.parametrize(
+    ("addition", "undo"), [(SET, "kcli configs undo"), (SET, "kcli undo"), (APPLY, "kcli manifest undo")]
+)
+def test_a_script_needs_yes_to_delete_a_password_that_another_machine_may_have_changed(script, addition, undo):
+    script(addition)
+    assert "from another machine" in script(f"{undo} --dry-run")
+    output = script(undo)
+    assert "from another machine" in output
+    assert "To confirm, add --yes." in output
+    assert "SCRAM-SHA-512" in script.world.passwords["ann"]
+    script(f"{undo} --yes")
     assert not script.world.passwords.get("ann")
 
 

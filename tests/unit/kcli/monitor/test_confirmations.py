@@ -238,7 +238,7 @@ def test_no_undo_is_offered_for_an_entry_that_has_only_deleted_a_password(script
             return command_runner._undo_form(receipts)
 
     assert undo_after("kcli configs --alter --user ann --add-config SCRAM-SHA-512=[password=a]")["journal"] == "configs"
-    assert undo_after("kcli configs undo") is None
+    assert undo_after("kcli configs undo --yes") is None
 
 
 def test_stopping_the_preview_of_a_drain_cancels_no_reassignment(commands):
