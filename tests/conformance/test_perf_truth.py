@@ -3,6 +3,7 @@
 import json
 import re
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
 from random import Random
 
@@ -245,3 +246,14 @@ def test_a_search_confirms_no_step_during_which_the_broker_has_stalled(cluster, 
         confirmed_ms = stored_ms[-json.loads(process.stdout)["steps"][-1]["records"] :]
         assert len(confirmed_ms) == 20
         assert max(later - earlier for earlier, later in pairwise(confirmed_ms)) <= 1000 + 100
+
+
+@pytest.mark.long
+def test_a_share_consumer_does_not_time_out_while_the_others_get_records(kcli):
+    kcli("configs --alter --group busy --add-config share.auto.offset.reset=earliest")
+    # Within one timeout, there are fewer records than consumers.
+    with ThreadPoolExecutor() as pool:
+        producer = pool.submit(kcli, "perf produce a --num-records 14 --throughput 1")
+        result = measure(kcli, "share-consumer-perf-test a --group busy --threads 12 --timeout 6000 --duration 12s")
+        producer.result()
+    assert result["records"] > 0
