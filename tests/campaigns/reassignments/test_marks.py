@@ -1,6 +1,7 @@
 """kcli marks its throttles, so any machine releases them. What the marks cannot say is in the first machine's state."""
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -14,6 +15,7 @@ from tests.support import ROOT
 from tests.support.project.schemas import validate
 
 SCHEMA = ROOT / "schemas" / "own-throttles.schema.json"
+STORED_BY_3_0_0 = Path(__file__).with_name("stored_by_3_0_0")
 RELEASES = ["unthrottle --leftovers", "stop --yes", "verify PLAN", "cancel PLAN", f"apply PLAN {APPLY}"]
 
 
@@ -357,6 +359,26 @@ def test_the_saved_rate_of_3_0_0_is_restored(story, ann):
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "005"
     ann("unthrottle --leftovers")
     assert story.configs() == {"1": {FOLLOWER_RATE: "77"}}
+
+
+@pytest.mark.parametrize("line", ["stop --yes", "verify PLAN --wait", f"apply PLAN {APPLY}", f"rollback {APPLY}"])
+def test_a_takeover_of_3_0_0_is_released_from_its_files(story, ann, line):
+    """`apply --throttle 900` had taken over the move of an `--execute --throttle 1000` when it was killed."""
+    story.topic("sample", (0,), megabytes=0.001)
+    story.cluster.reassign(story.cluster.partition(("sample", 0)), (1,))
+    story.cluster.configs["topic", "sample"] |= {LEADERS: "0:0,00:0", FOLLOWERS: "0:1,00:1"}
+    for broker in ("0", "1"):
+        story.cluster.configs["broker", broker] |= rates("00900")
+    entry = json.loads((STORED_BY_3_0_0 / "journal.json").read_text())
+    entry |= {"cluster_id": "model", "topic_ids": story.cluster.topic_ids}
+    journal = story.ann.home / "kcli-kafka" / "journal" / "reassign-partitions"
+    journal.mkdir(parents=True)
+    (journal / "20270108-203214.json").write_text(json.dumps(entry))
+    own_file(story.ann).parent.mkdir()
+    (STORED_BY_3_0_0 / "throttles.json").copy(own_file(story.ann))
+    ann(line, sample=[(1,)])
+    assert story.configs() == {}
+    assert not any(entry.is_taken_over for entry in story.ann.entries())
 
 
 @pytest.fixture

@@ -112,6 +112,14 @@ def test_the_audit_log_of_2_0_0_has_no_targets(tmp_path: Path) -> None:
     assert [entry["target"] for entry in log.commands("cluster")] == ["", "topic b"]
 
 
+def test_the_audit_log_of_3_0_0_has_the_target_and_the_undo(tmp_path: Path) -> None:
+    (tmp_path / "monitor").mkdir()
+    Path(__file__).with_name("audit_of_3_0_0.jsonl").copy(tmp_path / "monitor" / "audit.jsonl")
+    (entry,) = AuditLog(str(tmp_path)).commands("372wcpzYSBCfxoZHcr2nkQ")
+    assert (entry["time"], entry["event"], entry["target"]) == ("2027-01-08T20:31:09.785Z", "done", "topic aunew")
+    assert entry["undo"] == {"form": "undo", "journal": "topics", "entry": "20270108-203109"}
+
+
 def test_steps_run_until_one_fails_and_keep_their_output(tmp_path: Path) -> None:
     command = HELP._replace(later_steps=(("topics", "--nonsense"), ("acls", "--help")), if_failed="Something remains.")
     change = start(CommandRunner(AuditLog(str(tmp_path)), list), command=command)

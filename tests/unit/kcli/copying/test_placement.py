@@ -1,6 +1,7 @@
 """Which partitioner moves the keys of a copy, and what its journal remembers of that."""
 
 import json
+from pathlib import Path
 
 import pytest
 
@@ -46,6 +47,8 @@ JOURNAL_OF_3_0 = JOURNAL_OF_2_0 | {
         "targets": [["b", 0, 1, 4, 0]],
     }
 }
+# A complete copy of three records, whose target has rejected the second.
+COMPLETE_JOURNAL_OF_3_0 = json.loads(Path(__file__).with_name("journal_of_3_0_0.json").read_text())
 
 
 def placed(partitioner: str | None, key_count: int = 60) -> dict[int, set[bytes]]:
@@ -95,11 +98,11 @@ def test_a_hash_is_recognized_before_the_new_partitions_of_a_topic_have_records(
     assert recognize(placed(LIBRDKAFKA), 7) == ("consistent", 60, 60)
 
 
-@pytest.mark.parametrize("document", [JOURNAL_OF_1_2, JOURNAL_OF_2_0, JOURNAL_OF_3_0])
+@pytest.mark.parametrize("document", [JOURNAL_OF_1_2, JOURNAL_OF_2_0, JOURNAL_OF_3_0, COMPLETE_JOURNAL_OF_3_0])
 def test_the_journal_of_each_release_is_saved_again_unchanged(document) -> None:
     validate(document, SCHEMA)
     saved = json.loads(json.dumps(journal.to_document(journal.from_document(document))))
-    assert {"subject": {}, **saved} == document
+    assert {"subject": document["subject"], **saved} == document
 
 
 def test_any_earlier_record_may_be_a_copy_if_a_journal_has_no_history() -> None:

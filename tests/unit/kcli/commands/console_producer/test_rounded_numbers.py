@@ -229,3 +229,9 @@ def test_lines_of_earlier_releases_keep_their_bytes(name, tmp_path):
         assert way.produced(through_jq(old_line))[0] == way.data(ORDER)
         if name != "file":
             assert produced_records([through_jq(old_line)], "")[0][0].value == way.data(ORDER)
+
+
+def test_a_line_that_3_0_0_has_printed_with_a_schema_file_keeps_its_bytes_without_the_file(tmp_path):
+    (line,) = [line for line in RELEASED_LINES.read_bytes().splitlines() if json.loads(line)["key"] == "file of 3.0.0"]
+    records, _ = produced_records([line, through_jq(line)], "")
+    assert [record.value for record in records] == [Way("file", tmp_path).data(ORDER)] * 2
