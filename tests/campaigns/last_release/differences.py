@@ -52,8 +52,13 @@ class Intended(NamedTuple):
     old: str = ""
     new: str = ""
     upgrade_note: str | None = None
+    inserted: str | None = None
 
     def covers(self, difference: Difference) -> bool:
+        if self.inserted and {*re.sub(self.inserted, "", difference.new).split(" | ")} != {
+            *difference.old.split(" | ")
+        }:
+            return False
         texts = ((self.line, str(difference.line)), (self.old, difference.old), (self.new, difference.new))
         return difference.kind in self.kinds and all(re.search(pattern, text) for pattern, text in texts)
 

@@ -127,6 +127,14 @@ def test_an_entry_covers_only_what_fits_all_of_its_patterns():
     assert not entry.covers(difference._replace(new="rejected: Missing required argument"))
 
 
+def test_an_entry_for_an_insertion_covers_no_other_change():
+    entry = Intended("Rates get a leading zero.", ["changes"], "^kcli reassign", inserted=r"(?<==)0(?=\d)")
+    difference = Difference("changes", Line(("reassign", "apply")), "rate=50 | rate=7", "rate=050 | rate=07")
+    assert entry.covers(difference)
+    assert not entry.covers(difference._replace(new="rate=050 | rate=08"))
+    assert not entry.covers(difference._replace(new="DeleteTopics name=orders | rate=050 | rate=07"))
+
+
 def test_a_note_must_be_in_the_section_of_the_last_release():
     entries = [Intended("", [], "", upgrade_note=words) for words in ("Add --yes to it", "Use a template")]
     notes = "### Upgrading from 0.7\n\n- Add --yes\n  to it.\n\n### Upgrading from 0.6\n\n- Use a template.\n"
