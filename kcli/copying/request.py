@@ -17,7 +17,7 @@ from kcli.records.ranges import options as range_options
 from kcli.records.resumable.target_writer import producer_configs
 from kcli.records.search import Search
 from kcli.records.serialization.decoder import RecordDecoder, record_decoder
-from kcli.records.serialization.formats import Format
+from kcli.records.serialization.formats import AUTOMATIC, BYTES, Format
 from kcli.report import Report
 from kcli.text import parse_timestamps
 
@@ -90,15 +90,13 @@ def copy_records(
     range_options.note_case_sensitive_filters(
         selection.key, selection.key_regex, selection.header, ignore_case=selection.ignore_case
     )
-    search = Search(_filter(selection, key_format, decoder), decoder, is_strict=True)
+    search = Search(_filter(selection, key_format, decoder), decoder, is_strict=True, has_key_format=True)
     target = _target(typed) or source
     request = CopyRequest(
         source=source,
         target=target,
         names=plan.target_names(sources, typed.to_topic, typed.to_prefix),
-        selection={
-            name: value for name, value in selection._asdict().items() if value is not None or name not in OFFSETS
-        },
+        selection=_journal_selection(selection, typed.key_format),
         partitions=selection.partition,
         bounds=range_options.parse_bounds(
             selection.since,
@@ -129,6 +127,16 @@ def copy_records(
     )
     with ExitStack() as stack, source.named_in_failures():
         return CopyRun(request, stack).run()
+
+
+def _journal_selection(selection: SelectionOptions, key_format: str) -> dict[str, object]:
+    """Return the options that tell this copy from others of the same topics."""
+    options = {name: value for name, value in selection._asdict().items() if value is not None or name not in OFFSETS}
+    compares_keys = selection.key is not None or selection.key_regex is not None or selection.grep
+    # With bytes, a user resumes a copy that has stopped at a false schema ID.
+    if compares_keys and key_format not in (AUTOMATIC, BYTES):
+        options["key_format"] = key_format
+    return options
 
 
 def _target(typed: CopyOptions) -> NamedCluster | None:

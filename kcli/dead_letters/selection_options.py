@@ -46,7 +46,8 @@ def select_records(typed: SelectionOptions, decoder: RecordDecoder, *, changes: 
         raise UsageError("Specify one dead letter topic", advice)
     range_options.note_case_sensitive_filters(typed.key, typed.key_regex, typed.header, ignore_case=typed.ignore_case)
     conditions = record_filter(typed.key, typed.key_regex, typed.grep, typed.header, ignore_case=typed.ignore_case)
-    search = Search(format_options.with_binary_key(conditions, typed.key_format), decoder, is_strict=changes)
+    conditions = format_options.with_binary_key(conditions, typed.key_format)
+    search = Search(conditions, decoder, is_strict=changes, has_key_format=True)
     return Selection(
         topic=topics[0],
         bounds=range_options.parse_bounds(typed.since, typed.until, changes=changes),

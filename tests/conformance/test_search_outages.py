@@ -97,6 +97,20 @@ def test_a_change_selects_keys_in_their_format(cluster, kcli, target, command, s
     assert (kcli(f"{command.format(source, target)} {selection}")[0], values(cluster, target)) == (0, [b"255"])
 
 
+@pytest.mark.parametrize("command", ["copy {} --to-topic {}", "dead-letters replay {}"])
+@pytest.mark.parametrize("option", ["--key", "--grep"])
+def test_a_change_starts_over_with_the_corrected_key_format(cluster, kcli, target, command, option):
+    source = create_topic(cluster.bootstrap)
+    key = (-4711).to_bytes(8, signed=True)
+    produce(cluster.bootstrap, source, [b"paid"], key=key, headers={"__connect.errors.topic": target})
+    line = f"{command.format(source, target)} {option}=-4711"
+    assert "To decode them, add --key-format with their format, such as long." in kcli(line)[2]
+    kcli(f"{line} --key-format int")
+    assert values(cluster, target) == []
+    for _ in range(2):
+        assert (kcli(f"{line} --key-format long")[0], values(cluster, target)) == (0, [b"paid"])
+
+
 def test_a_replay_that_reaches_its_limit_before_the_record_succeeds(cluster, kcli, source):
     with cluster.fault("SchemaRegistry", error=500):
         assert kcli(f"dead-letters replay {source} --grep 42 --max 1")[0] == 0
