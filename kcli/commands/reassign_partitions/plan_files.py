@@ -1,5 +1,6 @@
 """Read and write plan files."""
 
+import errno
 import os
 import sys
 from collections.abc import Mapping
@@ -19,6 +20,8 @@ from kcli_protocol import text_files
 PLAN_FIELDS = ("proposed", "plan")  # the fields that hold a plan in the --output json of --generate, drain, balance ...
 OBSERVERS = "Every listed broker becomes an ordinary replica."
 PROPOSAL_HEADING = documents.HEADINGS[0].encode()
+# A file may be writable although its directory is not, or although it is mounted into a container.
+NOT_REPLACEABLE = (errno.EACCES, errno.EPERM, errno.EROFS, errno.EBUSY)
 
 
 def read_plan(path: str) -> ReassignmentPlan:
@@ -75,10 +78,19 @@ def write_plan(path: str, plan: ReassignmentPlan) -> None:
     text = render.plan_file(plan)
     is_stream = path.startswith("/dev/") or (os.path.exists(path) and not os.path.isfile(path))
     try:
-        if is_stream:
+        if is_stream or not _try_replacing(path, text):
             with open(path, "w", encoding="utf-8", newline="\n") as file:
                 file.write(text)
-        else:
-            atomic_writes.replace_file(path, text)
     except OSError as error:
         raise Failure(f"Unable to write file {path}", f"{error.strerror}.") from error
+
+
+def _try_replacing(path: str, text: str) -> bool:
+    """Return False if the file can only be overwritten in place. Raises OSError."""
+    try:
+        atomic_writes.replace_file(path, text)
+    except OSError as error:
+        if error.errno not in NOT_REPLACEABLE:
+            raise
+        return False
+    return True

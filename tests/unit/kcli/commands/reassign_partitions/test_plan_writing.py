@@ -1,5 +1,6 @@
 """A plan file is written completely or not at all."""
 
+import errno
 import json
 import os
 
@@ -29,3 +30,21 @@ def test_a_named_pipe_is_written_and_not_replaced(tmp_path):
     with open(os.open(tmp_path / "pipe", os.O_RDONLY | os.O_NONBLOCK), "rb") as pipe:
         write_plan(str(tmp_path / "pipe"), PLAN)
         assert json.load(pipe)["partitions"] == []
+
+
+@pytest.mark.parametrize("code", [errno.EACCES, errno.EBUSY], ids=["the directory is read-only", "a mounted file"])
+def test_a_file_that_cannot_be_replaced_is_overwritten(tmp_path, monkeypatch, code):
+    def reject(source, target):
+        raise OSError(code, os.strerror(code))
+
+    monkeypatch.setattr(os, "replace", reject)
+    path = tmp_path / "plan.json"
+    path.write_text("an earlier plan")
+    write_plan(str(path), PLAN)
+    assert (list(tmp_path.iterdir()), json.loads(path.read_text())["partitions"]) == ([path], [])
+
+
+def test_a_symbolic_link_is_followed(tmp_path):
+    (tmp_path / "link").symlink_to("plan.json")
+    write_plan(str(tmp_path / "link"), PLAN)
+    assert json.loads((tmp_path / "plan.json").read_text())["partitions"] == []
