@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from kcli.client.model import ConfigResource
 from kcli.client.model.moves import TargetReplicas
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
@@ -273,6 +274,30 @@ def test_a_verify_whose_rates_time_out_can_be_repeated(story, ann, bob):
     story.ann.admin.interfere = interfere
     ann("verify PLAN", a=[(1,)])
     assert story.configs() == {}
+
+
+@pytest.mark.parametrize("line", ["throttle 50MB", "execute PLAN --throttle 50MB --additional"])
+def test_a_rate_that_was_not_read_in_time_is_not_replaced(story, ann, line):
+    admin = story.ann.admin
+    describe_configs = admin.describe_configs
+
+    def time_out_on_broker_1(resources, names, **options):
+        responses = describe_configs(resources, names, **options)
+        slow = responses.keys() & {ConfigResource("broker", "1")}
+        return responses | dict.fromkeys(slow, BrokerError(ErrorCode.REQUEST_TIMED_OUT))
+
+    story.topic("a", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "77777777"
+    before = story.configs()
+    ann("execute PLAN", a=[(1,)])
+    admin.describe_configs = time_out_on_broker_1
+    assert "The rate on broker 1 is unchanged" in "".join(ann(line, a=[(1,)], exit_code=1))
+    assert story.configs()["1"] == before["1"]
+    admin.describe_configs = describe_configs
+    ann(line, a=[(1,)])
+    assert story.configs()["1"][FOLLOWER_RATE] == f"00{50 * MB}"
+    ann("cancel PLAN", a=[(1,)])
+    assert story.configs() == before
 
 
 def before_request(operator, name, action):

@@ -916,6 +916,14 @@ MOVING = (
         tests=(THROTTLE_TESTS,),
     ),
     GuardBug(
+        name="an-unread-rate-is-replaced",
+        file="kcli/reassignments/throttles/cluster_throttles.py",
+        old="int(key.name) in unresponsive}",
+        new="False}",
+        harm="a slow broker loses its permanent rate",
+        tests=("tests/campaigns/reassignments/test_marks.py::test_a_rate_that_was_not_read_in_time_is_not_replaced",),
+    ),
+    GuardBug(
         name="standing-rates-are-deleted",
         file="kcli/reassignments/throttles/release_rule.py",
         old="self.after[key] = marks.base_value(key, self.after)",
