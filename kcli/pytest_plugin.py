@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 # The reports of the running clusters, by the name of the fixture that has started them.
 _reports: dict[str, list[FailureReport]] = {"kcli_cluster": [], "kcli_session_cluster": []}
 PACKAGES = frozenset({"kcli", "kcli_protocol", "kcli_schemas", "kcli_security", "kcli_server"})
+# pytest 8 evaluates the annotations of fixtures, but not the value of an alias, which names a class that is not loaded.
+type ClusterFactory = Callable[..., Cluster]
 
 
 class _PlainImports:
@@ -43,7 +45,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
     early_config.add_cleanup(lambda: sys.meta_path.remove(finder))
 
 
-def _cluster_factory(fixture: str, temporary_directories: pytest.TempPathFactory) -> Iterator[Callable[..., Cluster]]:
+def _cluster_factory(fixture: str, temporary_directories: pytest.TempPathFactory) -> Iterator[ClusterFactory]:
     # The clusters end first: a report would wait for nodes that a test has left in a bad state.
     with ExitStack() as reports, ExitStack() as clusters:
 
@@ -64,7 +66,7 @@ def _cluster_factory(fixture: str, temporary_directories: pytest.TempPathFactory
 
 
 @pytest.fixture
-def kcli_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., Cluster]]:
+def kcli_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterFactory]:
     """Start a cluster for this test: `kcli_cluster(brokers=3, manifest="kafka.yaml")` returns a kcli.testing.Cluster.
 
     Its nodes are stopped after the test, whether the test passes or fails.
@@ -73,7 +75,7 @@ def kcli_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[
 
 
 @pytest.fixture(scope="session")
-def kcli_session_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[..., Cluster]]:
+def kcli_session_cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterFactory]:
     """Like `kcli_cluster`, but the clusters run until the end of the session. Use it in your own session fixtures."""
     yield from _cluster_factory("kcli_session_cluster", tmp_path_factory)
 
