@@ -138,16 +138,8 @@ class RegistryClient:
         return self._ids_of_subjects(ALL_CONTEXTS) or self._ids_of_subjects("")
 
     def _ids_of_subjects(self, prefix: str) -> set[int]:
-        """Request the pages of a list until one has nothing new, since some registries ignore the offset."""
-        versions = set[tuple[str, int, int]]()
-        offset = 0
-        while offset <= MAX_LISTED_VERSIONS:
-            page = self._read(_version_ids, "GET", "/schemas", subjectPrefix=prefix, deleted=True, offset=str(offset))
-            if versions.issuperset(page):
-                return {schema_id for _, _, schema_id in versions}
-            versions.update(page)
-            offset += len(page)
-        raise RegistryUnreachable(f"The schema registry at {self.url} has too many schemas to list them")
+        versions = self._read_pages(_version_ids, "/schemas", MAX_LISTED_VERSIONS, subjectPrefix=prefix, deleted=True)
+        return {schema_id for _, _, schema_id in versions}
 
     def referring_ids(self, subject: str, version: int) -> list[int]:
         """Return the ids of the schemas that reference the given version of `subject`."""
@@ -262,7 +254,9 @@ class RegistryClient:
         except (KeyError, TypeError, ValueError) as error:
             raise self._not_a_registry(f"its response to {method} {path} has unexpected fields") from error
 
-    def _read_pages[Value](self, parse: Callable[[Any], list[Value]], path: str, **query: str | bool) -> list[Value]:
+    def _read_pages[Value](
+        self, parse: Callable[[Any], list[Value]], path: str, limit: int | None = None, /, **query: str | bool
+    ) -> list[Value]:
         """Read a whole list. A registry that limits its responses does not say that more entries follow.
 
         So the list ends with the first page that has nothing new. That also suits registries that ignore `offset`.
@@ -273,6 +267,8 @@ class RegistryClient:
         while any(entry not in entries for entry in page):
             entries.update(dict.fromkeys(page))
             offset += len(page)
+            if limit is not None and offset > limit:
+                raise RegistryUnreachable(f"The schema registry at {self.url} has too many schemas to list them")
             page = self._read(parse, "GET", path, None, **query, offset=offset)
         return list(entries)
 

@@ -73,7 +73,7 @@ def executed(layout: ReplicaLayout) -> object:
         TargetReplicas(*partition, replicas[::-1], (ANY,) * 3) for partition, replicas in layout.partitions.items()
     ]
     routes = throttle_configs.replication_routes((), targets, layout.partitions)
-    return throttle_configs.extended_lists(routes, {}), current_targets(targets, layout.partitions, {})
+    return throttle_configs.list_values(routes), current_targets(targets, layout.partitions, {})
 
 
 @pytest.mark.parametrize(

@@ -53,7 +53,7 @@ def test_throttles_apply_to_current_and_planned_moves() -> None:
 
 
 def test_throttled_replicas_of_topics_are_sorted_as_text() -> None:
-    lists = throttle_configs.extended_lists(throttle_configs.replication_routes(MOVES, TARGETS, REPLICAS), {})
+    lists = throttle_configs.list_values(throttle_configs.replication_routes(MOVES, TARGETS, REPLICAS))
     assert {(key.name, key.config): value for key, value in lists.items()} == {
         ("bar", LEADERS): "0:2,0:3,0:4",
         ("bar", FOLLOWERS): "0:1",
@@ -64,7 +64,7 @@ def test_throttled_replicas_of_topics_are_sorted_as_text() -> None:
 
 def test_throttled_replica_list_too_long_for_a_config_becomes_a_wildcard() -> None:
     route = ReplicationRoute(frozenset({1001, 1002, 1003}), frozenset({1004}))
-    lists = throttle_configs.extended_lists({TopicPartition("t", index): route for index in range(1400)}, {})
+    lists = throttle_configs.list_values({TopicPartition("t", index): route for index in range(1400)})
     assert {key.config: value[:6] for key, value in lists.items()} == {LEADERS: "*", FOLLOWERS: "0:1004"}
 
 

@@ -11,7 +11,7 @@ import pytest
 
 from kcli.errors import ConfigurationError, Failure
 from kcli.records.registry import RegistryError, RegistryUnreachable, Schema
-from kcli.records.registry.client import RegistryClient
+from kcli.records.registry.client import MAX_LISTED_VERSIONS, RegistryClient
 from kcli.records.registry.connection import RegistryConnection
 from kcli.records.registry.references import referenced_schemas
 
@@ -267,3 +267,8 @@ def test_the_list_of_ids_is_complete(responses, last_query):
     with serving(*responses) as (url, requests):
         assert RegistryClient({URL: url}).schema_ids() == {1, 2, 7}
     assert requests[-1][0] == f"/schemas?{last_query}"
+
+
+def test_a_list_of_ids_has_a_limit():
+    with serving(page(*range(MAX_LISTED_VERSIONS + 1))) as (url, _), pytest.raises(Failure, match="too many schemas"):
+        RegistryClient({URL: url}).schema_ids()
