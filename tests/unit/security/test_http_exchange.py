@@ -6,13 +6,16 @@ import ssl
 from collections.abc import Iterator
 from http.client import HTTPConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
 from threading import Event, Thread
 from urllib.request import Request
 
 import pytest
 
+from kcli.cluster import certificate_authority
 from kcli_security.http_exchange import MAX_BODY_BYTES, RequestFailed, Response, send_request
 from tests.support.servers.authorization_server import authorization_server
+from tests.support.servers.company_ca import plain_authority
 from tests.support.waiting import free_port
 
 RECORD = b"\x16\x03\x03\x3f\x00"  # the start of a long TLS record
@@ -52,6 +55,15 @@ def test_http_error_status_is_returned_as_a_response() -> None:
     with authorization_server() as server:
         server.troubles = [503]
         assert send_request(Request(server.url, b"grant_type=x"), 60) == Response(503, b"later")
+
+
+def test_a_company_ca_among_the_systems_is_trusted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    authority = plain_authority()
+    (tmp_path / "ca.pem").write_text(authority.certificate)
+    (tmp_path / "key.pem").write_text(certificate_authority.issue(authority, "server", ["127.0.0.1"]))
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
+    with authorization_server(str(tmp_path / "key.pem")) as server:
+        assert send_request(Request(server.url), 60).status == 200
 
 
 def test_http_response_larger_than_1_mib_is_rejected() -> None:

@@ -12,9 +12,6 @@ from pathlib import Path
 from socketserver import StreamRequestHandler, TCPServer
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives.hashes import SHA256
-from cryptography.hazmat.primitives.serialization import Encoding
 
 from kcli.client.admin import connect
 from kcli.client.connection import target
@@ -37,6 +34,7 @@ from kcli.monitor.alert_rules import (
 )
 from tests.support.running.monitor_page import running_monitor
 from tests.support.servers.broker import Broker
+from tests.support.servers.company_ca import plain_authority
 from tests.support.waiting import until
 from tests.support.workloads.clients import create_topic, produce
 from tests.unit.kcli.monitor.polls import state_after
@@ -212,12 +210,12 @@ def lag_alerts(count: int) -> list[AlertNews]:
     return [AlertNews(0, BEGUN, Alert("lag", f"g{number}"), "") for number in range(count)]
 
 
-def test_a_working_receiver_gets_all_alerts_of_a_poll():
+def test_a_working_receiver_gets_all_alerts_of_a_poll(capsys):
     delivered = []
     delivery = alert_delivery.AlertDelivery(AlertReceiver("true", ["true"], lambda news: b""), delivered.append)
     delivery.add(lag_alerts(130))
     delivery.deliver_waiting()
-    assert delivered == lag_alerts(130)
+    assert (delivered, capsys.readouterr().err) == (lag_alerts(130), "")
 
 
 @pytest.mark.parametrize(("later", "expected"), [(99, 0), (100, 100)])
@@ -322,18 +320,6 @@ def test_a_webhook_gets_alerts_and_redirects_are_not_followed(tmp_path: Path) ->
         assert [alert["text"] for alert in server.taken] == ["g is 90 records behind"]
 
 
-def plain_authority() -> certificate_authority.Authority:
-    """A CA as `openssl req -x509` makes it: without the extension keyUsage."""
-    authority = certificate_authority.create("company")
-    complete = x509.load_pem_x509_certificate(authority.certificate.encode())
-    validity = complete.not_valid_before_utc, complete.not_valid_after_utc
-    extensions = [extension for extension in complete.extensions if not isinstance(extension.value, x509.KeyUsage)]
-    builder = x509.CertificateBuilder(
-        complete.issuer, complete.subject, complete.public_key(), 1, *validity, extensions
-    )
-    return authority._replace(certificate=builder.sign(authority.key, SHA256()).public_bytes(Encoding.PEM).decode())
-
-
 def test_a_webhook_with_a_company_ca_gets_alerts_once_that_is_trusted(tmp_path, monkeypatch):
     authority = plain_authority()
     (tmp_path / "ca.pem").write_text(authority.certificate)
@@ -344,6 +330,18 @@ def test_a_webhook_with_a_company_ca_gets_alerts_once_that_is_trusted(tmp_path, 
         assert "set SSL_CERT_FILE to a file with its CA" in deliver(alerts)
         monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
         assert (deliver(alerts), len(server.taken)) == (None, 1)
+
+
+def test_a_webhook_with_the_certificate_of_another_host_gets_no_advice_to_trust_its_ca(tmp_path, monkeypatch):
+    authority = plain_authority()
+    (tmp_path / "ca.pem").write_text(authority.certificate)
+    (tmp_path / "hook.pem").write_text(certificate_authority.issue(authority, "hooks", ["other.example"]))
+    monkeypatch.setenv("SSL_CERT_FILE", str(tmp_path / "ca.pem"))
+    with webhook(tmp_path / "hook.pem") as server:
+        alerts = alerting.Alerting(alerting.AlertConfig((AlertRule("lag"),), 0, f"{server.url}/take"), "here")
+        alerts.update(state_after(tmp_path, LATE, LATE), None)
+        error = deliver(alerts)
+    assert ("is not valid for '127.0.0.1'" in error, "SSL_CERT_FILE" in error) == (True, False)
 
 
 class MailHandler(StreamRequestHandler):

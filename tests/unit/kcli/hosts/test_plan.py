@@ -357,6 +357,12 @@ def test_a_rollback_is_rejected_if_the_python_of_its_program_is_gone():
     assert checks.check_host(cluster, host, state).wrong == ()
 
 
+def test_an_earlier_version_may_use_the_python_that_the_host_prefers():
+    cluster, host = one_host()
+    state = state_after_up(cluster, host, programs=[PROGRAM, "0.9-old"])
+    assert checks.check_host(cluster._replace(program="0.9"), host, state).wrong == ()
+
+
 @linux_only("the agent reads /proc")
 def test_the_agent_finds_the_python_of_each_program_by_its_compiled_packages(tmp_path, monkeypatch):
     own_minor = sys.version_info.minor
