@@ -54,12 +54,14 @@ def strings(value: JsonValue) -> list[str]:
 class Restoration:
     """Gives an edited value the numbers of its original again, wherever a tool has only rounded or reworded them.
 
-    value       the edited value with these numbers
-    has_digits  whether an integer has got back digits that were lost
-    doubtful    the numbers that may have been rounded, and have no single origin
+    value           the edited value with these numbers
+    has_digits      whether an integer has got back digits that were lost
+    has_exact_edit  whether an integer has other last digits, which no tool that rounds can print
+    doubtful        the numbers that may have been rounded, and have no single origin
     """
 
     def __init__(self, edited: JsonValue, original: JsonValue) -> None:
+        self.has_exact_edit = False
         self.doubtful = list[float]()
         self._originals = defaultdict[float, list[float]](list)
         for number in _numbers(original):
@@ -84,6 +86,8 @@ class Restoration:
             self.doubtful.append(number)
         elif origins and _decimal(number) not in origins:
             return next(iter(origins.values()))
+        elif similar and not origins and large_integers(number):
+            self.has_exact_edit = True
         return number
 
 

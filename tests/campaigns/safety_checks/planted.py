@@ -1506,6 +1506,14 @@ RECORD_FORMATS = (
         tests=("tests/unit/kcli/commands/console_producer/test_rounded_numbers.py",),
     ),
     GuardBug(
+        name="an-exact-edit-is-undone",
+        file="kcli/commands/console_producer/encoding.py",
+        old="if restoration.has_digits and self._has_exact_edit:",
+        new="if False:",
+        harm="the producer stores the old id, since the edited one looks rounded",
+        tests=("tests/unit/kcli/commands/console_producer/test_rounded_numbers.py",),
+    ),
+    GuardBug(
         name="a-rounded-id-becomes-a-key",
         file="kcli/commands/console_producer/schema_check.py",
         old="if copies := self._rounded_in_texts(record, fields):",

@@ -121,6 +121,25 @@ def test_an_edit_of_the_last_digit_is_noticed_beside_a_number_that_looks_rounded
         produced_records([with_fields(way.line(order), value_decoded=order | {"id": ID + 1})], "")
 
 
+def test_an_edit_that_looks_rounded_is_not_undone_after_an_edit_of_the_last_digit(way):
+    orders = [ORDER | {"id": old_id, "items": []} for old_id in (ID, ROUNDED_ID - 1)]
+    edits = [order | {"id": order["id"] + 1} for order in orders]
+    lines = [with_fields(way.line(order), value_decoded=edit) for order, edit in zip(orders, edits, strict=True)]
+    with pytest.raises(Failure, match="Line 2: a number in value_decoded looks rounded") as raised:
+        produced_records(lines, way.options, way.registry_url)
+    assert "remove the fields value, value_base64 and value_checksum" in raised.value.advice
+    lines = [with_fields(line, value=None, value_base64=None, value_checksum=None) for line in lines]
+    records, _ = produced_records(lines, way.options, way.registry_url)
+    assert [record.value for record in records] == [way.data(edit) for edit in edits]
+
+
+@pytest.mark.parametrize("edit", [{"price": 2.5}, {"id": ID + 10_000}, {"id": 2**63 - 1}])
+def test_a_rounded_number_is_restored_after_other_edits_with_all_digits(way, edit):
+    lines = [with_fields(way.line(ORDER), value_decoded=ORDER | edit), through_jq(way.line(ORDER))]
+    records, _ = produced_records(lines, way.options, way.registry_url)
+    assert [record.value for record in records] == [way.data(ORDER | edit), way.data(ORDER)]
+
+
 def test_a_computed_number_is_sent_only_without_the_checksum(way):
     line = with_fields(way.line(ORDER), value_decoded=ORDER | {"id": ROUNDED_ID + 1000})
     with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID + 1000} in value_decoded may have been rounded") as raised:
