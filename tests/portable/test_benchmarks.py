@@ -1,5 +1,6 @@
 """Benchmarks with several processes."""
 
+from kcli_protocol import kernels
 from tests.portable.installed import TIMEOUT_S
 
 LONG_RUN = "--producers 2 --throughput 100 --duration 10m --reporting-interval 1000"
@@ -21,4 +22,6 @@ def test_producers_end_with_a_killed_parent(kcli, topic):
         assert b"records sent" in process.stdout.readline()
         process.kill()
         # They share the parent's output, which ends only when they have ended.
-        assert process.communicate(timeout=TIMEOUT_S)[1] == b""
+        messages = process.communicate(timeout=TIMEOUT_S)[1].decode().splitlines()
+    warning = [f"Warning: {kernels.INTERPRETED} That may limit the results.", kernels.HOW_TO_COMPILE]
+    assert messages == ([] if kernels.are_compiled() else warning)
