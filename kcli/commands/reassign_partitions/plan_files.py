@@ -1,6 +1,5 @@
 """Read and write plan files."""
 
-import errno
 import os
 import sys
 from collections.abc import Mapping
@@ -9,7 +8,7 @@ from typing import Any
 
 from kcli.client.model.moves import ReassignmentPlan
 from kcli.errors import ConfigurationError, Failure
-from kcli.files import atomic_writes, documents
+from kcli.files import documents
 from kcli.printing import print_message
 from kcli.reassignments import render
 from kcli.reassignments.rules.documents import parse_plan
@@ -20,8 +19,6 @@ from kcli_protocol import text_files
 PLAN_FIELDS = ("proposed", "plan")  # the fields that hold a plan in the --output json of --generate, drain, balance ...
 OBSERVERS = "Every listed broker becomes an ordinary replica."
 PROPOSAL_HEADING = documents.HEADINGS[0].encode()
-# A file may be writable although its directory is not, or although it is mounted into a container.
-NOT_REPLACEABLE = (errno.EACCES, errno.EPERM, errno.EROFS, errno.EBUSY)
 
 
 def read_plan(path: str) -> ReassignmentPlan:
@@ -74,23 +71,19 @@ def _from_plan_on(text: bytes, name: str) -> bytes:
 
 
 def write_plan(path: str, plan: ReassignmentPlan) -> None:
-    """Write a reassignment plan to a file. Raises Failure."""
+    """Write a reassignment plan to a file, and leave no incomplete file. Raises Failure.
+
+    The file is written in place, because a rename would ignore its write protection, its owner and its hard links.
+    """
     text = render.plan_file(plan)
-    is_stream = path.startswith("/dev/") or (os.path.exists(path) and not os.path.isfile(path))
+    is_opened = False
     try:
-        if is_stream or not _try_replacing(path, text):
-            with open(path, "w", encoding="utf-8", newline="\n") as file:
-                file.write(text)
+        with open(path, "w", encoding="utf-8", newline="\n") as file:
+            is_opened = True
+            file.write(text)
     except OSError as error:
+        # Devices, pipes and links such as /dev/stdout must stay.
+        if is_opened and os.path.isfile(path) and not os.path.islink(path):
+            with suppress(OSError):
+                os.remove(path)
         raise Failure(f"Unable to write file {path}", f"{error.strerror}.") from error
-
-
-def _try_replacing(path: str, text: str) -> bool:
-    """Return False if the file can only be overwritten in place. Raises OSError."""
-    try:
-        atomic_writes.replace_file(path, text)
-    except OSError as error:
-        if error.errno not in NOT_REPLACEABLE:
-            raise
-        return False
-    return True

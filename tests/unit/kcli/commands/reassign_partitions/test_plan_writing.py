@@ -1,6 +1,5 @@
 """A plan file is written completely or not at all."""
 
-import errno
 import json
 import os
 
@@ -14,15 +13,31 @@ resource = pytest.importorskip("resource")
 PLAN = ReassignmentPlan({}, "cluster", {})
 
 
-def test_a_failed_write_leaves_no_file(tmp_path):
-    limits = resource.getrlimit(resource.RLIMIT_FSIZE)
-    resource.setrlimit(resource.RLIMIT_FSIZE, (0, limits[1]))
+def fail_to_write(path, limit):
+    limits = resource.getrlimit(limit)
+    resource.setrlimit(limit, (0, limits[1]))
     try:
         with pytest.raises(Failure, match="Unable to write file"):
-            write_plan(str(tmp_path / "plan.json"), PLAN)
+            write_plan(str(path), PLAN)
     finally:
-        resource.setrlimit(resource.RLIMIT_FSIZE, limits)
+        resource.setrlimit(limit, limits)
+
+
+def test_a_failed_write_leaves_no_file(tmp_path):
+    fail_to_write(tmp_path / "plan.json", resource.RLIMIT_FSIZE)
     assert list(tmp_path.iterdir()) == []
+
+
+def test_a_failed_write_removes_no_symbolic_link(tmp_path):
+    (tmp_path / "link").symlink_to("plan.json")
+    fail_to_write(tmp_path / "link", resource.RLIMIT_FSIZE)
+    assert (tmp_path / "link").is_symlink()
+
+
+def test_a_file_that_cannot_be_opened_stays(tmp_path):
+    (tmp_path / "plan.json").write_text("an earlier plan")
+    fail_to_write(tmp_path / "plan.json", resource.RLIMIT_NOFILE)
+    assert (tmp_path / "plan.json").read_text() == "an earlier plan"
 
 
 def test_a_named_pipe_is_written_and_not_replaced(tmp_path):
@@ -32,16 +47,18 @@ def test_a_named_pipe_is_written_and_not_replaced(tmp_path):
         assert json.load(pipe)["partitions"] == []
 
 
-@pytest.mark.parametrize("code", [errno.EACCES, errno.EBUSY], ids=["the directory is read-only", "a mounted file"])
-def test_a_file_that_cannot_be_replaced_is_overwritten(tmp_path, monkeypatch, code):
-    def reject(source, target):
-        raise OSError(code, os.strerror(code))
+def test_an_existing_file_is_written_in_place(tmp_path):
+    """It keeps its owner, links and write protection, and may be mounted or lie in a read-only directory."""
+    (tmp_path / "plan.json").write_text("an earlier plan")
+    (tmp_path / "link").hardlink_to(tmp_path / "plan.json")
+    write_plan(str(tmp_path / "plan.json"), PLAN)
+    assert json.loads((tmp_path / "link").read_text())["partitions"] == []
 
-    monkeypatch.setattr(os, "replace", reject)
-    path = tmp_path / "plan.json"
-    path.write_text("an earlier plan")
+
+def test_a_file_may_have_the_longest_name(tmp_path):
+    path = tmp_path / ("p" * os.pathconf(tmp_path, "PC_NAME_MAX"))
     write_plan(str(path), PLAN)
-    assert (list(tmp_path.iterdir()), json.loads(path.read_text())["partitions"]) == ([path], [])
+    assert json.loads(path.read_text())["partitions"] == []
 
 
 def test_a_symbolic_link_is_followed(tmp_path):
