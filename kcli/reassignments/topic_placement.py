@@ -36,14 +36,10 @@ class TopicPlacement:
         self.path = rules_file.path
         self.origin = f"the placement rules of context '{rules_file.context}' ({rules_file.path})"
 
-    def contradicts_factor(self, topic: str, factor: int | None) -> bool:
-        required = self.rules[topic].factor
-        return bool(required and factor and required != factor)
-
     def check_factor(self, topic: str, factor: int | None) -> None:
         """Raise UnmetRule if a topic's rule specifies another replication factor."""
-        if self.contradicts_factor(topic, factor):
-            required = self.rules[topic].factor
+        required = self.rules[topic].factor
+        if required and factor and required != factor:
             raise UnmetRule(
                 f"Topic {topic} cannot have replication factor {factor}: {self.origin} require {required}",
                 f"Specify {required}, or change the rule.",

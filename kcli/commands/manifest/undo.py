@@ -114,7 +114,7 @@ def _plan(target: Target, run: Run, mode: Mode) -> Plan:
     plan = plan_undo(run.record, state, replaced_passwords)
     if any(change.step is Step.DELETE_PASSWORDS for change in plan.changes):
         warnings += (OTHER_MACHINES,)
-    plan = plan._replace(warnings=warnings)
+    plan = plan._replace(warnings=warnings, is_undo=True)
     if moving := _still_moving(target.admin, run):
         plan = plan._replace(
             rejections=(f"The replicas of {few_of(moving)} are still being reassigned. Wait for that to finish.",)

@@ -44,6 +44,7 @@ class Batch(NamedTuple):
     validate_only: bool = False
     warn: Callable[[str], None] = lambda _: None
     pending_factors: frozenset[str] = frozenset()
+    is_undo: bool = False
 
     @property
     def step(self) -> Step:

@@ -3,7 +3,7 @@
 In a cluster it also has an ID. An edit of the ID creates or deletes the topic.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar
 
 from kcli.client.admin import Admin
@@ -34,7 +34,7 @@ from kcli.manifests.notation import rules, values
 from kcli.manifests.notation.node_reader import NodeReader
 from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs.ended_moves import with_newest_replicas
-from kcli.reassignments.topic_placement import TopicPlacement, placement_of
+from kcli.reassignments.topic_placement import UnmetRule, placement_of
 from kcli.topics.changes import delete_existing_topics
 from kcli.topics.plan import internal_topics, min_isr
 from kcli.topics.plan.selection import MIN_ISR, NEW_NAME, NEW_NAME_RULE
@@ -244,8 +244,7 @@ def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str
 
 def _create_topics(admin: Admin, batch: Batch) -> list[CreatedTopic | BrokerError]:
     topics = [*map(_new_topic, batch.changes)]
-    placement = _placement_of_new(admin, topics, batch.warn)
-    planned = placement.place_topics(topics) if placement else topics
+    planned = _placed_by_rules(admin, topics, batch)
     sent = [topic for topic in planned if isinstance(topic, NewTopic)]
     responses = admin.create_topics(sent, validate_only=batch.validate_only) if sent else ()
     created = [
@@ -259,20 +258,26 @@ def _create_topics(admin: Admin, batch: Batch) -> list[CreatedTopic | BrokerErro
     return [topic if isinstance(topic, BrokerError) else next(remaining_responses) for topic in planned]
 
 
-def _placement_of_new(admin: Admin, topics: Sequence[NewTopic], warn: Callable[[str], None]) -> TopicPlacement | None:
-    """Return the rules for new topics, without those that require another replication factor.
-
-    The plan of `apply` rejects such a factor. An undo must restore it.
-    """
+def _placed_by_rules(admin: Admin, topics: Sequence[NewTopic], batch: Batch) -> Sequence[NewTopic | BrokerError]:
+    """Raises UnmetRule, except in an undo: that cannot choose another factor, so the brokers place such a topic."""
     placement = placement_of(admin, [topic.name for topic in topics])
     if placement is None:
-        return None
-    names = {*placement.rules}
+        return topics
+    try:
+        return placement.place_topics(topics)
+    except UnmetRule:
+        if not batch.is_undo:
+            raise
+    planned = list[NewTopic | BrokerError]()
     for topic in topics:
-        if topic.name in names and placement.contradicts_factor(topic.name, topic.replication_factor):
-            names.remove(topic.name)
-            warn(f"Topic {topic.name} gets replication factor {topic.replication_factor}, against {placement.origin}.")
-    return placement if names == placement.rules.keys() else placement_of(admin, names)
+        try:
+            planned += placement.place_topics([topic])
+        except UnmetRule:
+            planned.append(topic)
+            batch.warn(
+                f"Topic {topic.name} gets replication factor {topic.replication_factor}, against {placement.origin}."
+            )
+    return planned
 
 
 def _new_topic(change: Change) -> NewTopic:

@@ -771,7 +771,7 @@ PLANNING = (
     GuardBug(
         name="a-new-topic-contradicts-its-rule",
         file="kcli/reassignments/topic_placement.py",
-        old="if self.contradicts_factor(topic, factor):",
+        old="if required and factor and required != factor:",
         new="if False:",
         harm="a topic is created with fewer replicas than its rule requires",
         tests=(f"{GOLDEN_TEST}[topics/placement]",),
