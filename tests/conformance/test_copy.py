@@ -11,9 +11,10 @@ import kafka
 import pytest
 
 from kcli.clock import wall_clock_ms
-from kcli.copying import copier
+from kcli.copying import copier, run
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
+from tests.support.running import in_process
 from tests.support.running.shell import Shell
 from tests.support.servers.broker import Broker
 from tests.support.servers.nodes import OPEN_WITH_ACLS
@@ -154,7 +155,9 @@ def test_copy_skips_aborted_records_and_reports_open_transactions(broker, copy) 
         producer.flush(30)
         end(30)
     data = copy(f"{source} --to-prefix copy- --create")
+    earlier_range = copy(f"{source} --to-prefix early- --create --until-offset 3 --dry-run")
     producer.abort_transaction(30)
+    assert earlier_range["warnings"] == []
     assert data["warnings"][0] == f"Open transactions are blocking the records of {source}-0 from offset 4 on"
     assert [value for _, _, value, _ in contents(broker, f"copy-{source}")] == [b"kept"]
 
@@ -465,6 +468,34 @@ def test_a_dry_run_reports_the_duplicates_for_which_the_copy_would_ask(broker, c
     assert copy(line)["warnings"][0].startswith(f"{target} already has a record")
     assert [copy(f"{line} {option}")["warnings"] for option in ("--from-offset 50", "--allow-duplicates")] == [[], []]
     assert len(contents(broker, target)) == 50
+
+
+def test_a_dry_run_advises_yes_for_a_loss_unless_it_has_that_option(broker, kcli) -> None:
+    source, target = create_topic(broker.bootstrap), create_topic(broker.bootstrap, retention_bytes="100")
+    produce(broker.bootstrap, source, VALUES)
+    line = f"copy {source} --to-topic {target} --dry-run"
+    assert kcli(line)[1:] == ("This copy needs a confirmation. To confirm, add --yes.\n", 0)
+    assert kcli(f"{line} --yes")[1:] == ("", 0)
+
+
+def test_a_dry_run_of_a_large_copy_says_that_it_skips_the_comparison(broker, tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(run, "LARGE_BYTES", 100)
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
+    source, target = (create_topic(broker.bootstrap) for _ in range(2))
+    for topic in (source, target):
+        produce(broker.bootstrap, topic, VALUES)
+    words = ["copy", source, "--to-topic", target, "--dry-run", "--bootstrap-server", broker.bootstrap]
+    notice = b"a dry run does not read more than 100 bytes"
+    assert notice in in_process.kcli(words, b"", tmp_path).stdout
+    confirmed = in_process.kcli([*words, "--yes"], b"", tmp_path)
+    assert (confirmed.returncode, notice in confirmed.stdout) == (0, False)
+
+
+def test_a_corrected_key_format_starts_a_new_copy(broker, copy) -> None:
+    source, target = (create_topic(broker.bootstrap) for _ in range(2))
+    produce(broker.bootstrap, source, [b"paid"], key=(-4711).to_bytes(8, signed=True))
+    line = f"{source} --to-topic {target} --key=-4711"
+    assert [copy(f"{line} --key-format {name}")["result"]["records"] for name in ("int", "long")] == [0, 1]
 
 
 def test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones(broker, copy, kcli) -> None:

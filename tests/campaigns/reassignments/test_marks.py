@@ -159,6 +159,22 @@ def test_stop_says_which_throttles_it_cannot_read(story, ann, bob, denies_broker
     assert story.configs() == {}
 
 
+@pytest.mark.parametrize(("count", "places"), [(20, "topics t00,t01,"), (21, "0 brokers and 21 topics,")])
+def test_stop_only_counts_many_topics_that_it_cannot_read(story, ann, count, places):
+    for number in range(count):
+        story.topic(f"t{number:02}", (0,))
+    story.ann.admin.denies_topic_configs = True
+    assert f"has left a throttle on {places}" in ann("stop --yes")[1]
+
+
+def test_verify_says_that_it_cannot_read_the_topics_of_another_machines_plan(story, ann, bob):
+    story.topic("a", (0,))
+    bob("execute PLAN --throttle 50MB", a=[(1,)])
+    story.play(10)
+    story.ann.admin.denies_topic_configs = True
+    assert "The throttles on topic a cannot be read" in ann("verify PLAN", a=[(1,)])[1]
+
+
 @pytest.mark.parametrize("option", ["", "--dry-run"])
 def test_a_throttled_run_fails_before_any_change_if_the_user_may_not_read_rates(story, ann, permanent, option):
     story.topic("b", (0,))

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from kcli.errors import Failure
-from kcli.records.registry import JSON
+from kcli.records.registry import JSON, PROTOBUF
 from kcli.records.serialization import framing
-from kcli.records.serialization.encoder import format_encoder
+from kcli.records.serialization.encoder import format_encoder, schema_encoder
 from kcli.records.serialization.formats import Format
 from kcli_protocol.records.batch import Record
 from tests.support.running.record_lines import consumed_lines, produced_records, saved_registry
@@ -138,6 +138,24 @@ def test_a_rounded_number_is_restored_after_other_edits_with_all_digits(way, edi
     lines = [with_fields(way.line(ORDER), value_decoded=ORDER | edit), through_jq(way.line(ORDER))]
     records, _ = produced_records(lines, way.options, way.registry_url)
     assert [record.value for record in records] == [way.data(ORDER | edit), way.data(ORDER)]
+
+
+def test_an_edit_of_the_last_digits_of_a_fraction_does_not_stop_the_restoration(tmp_path):
+    way = Way("json", tmp_path)
+    edited = way.line(ORDER).replace(b'"price":10.0', b'"price":10.00000000000000000001')
+    records, _ = produced_records([edited, through_jq(way.line(ORDER))], way.options)
+    assert (b"10.00000000000000000001" in records[0].value, records[1].value) == (True, way.data(ORDER))
+
+
+def test_a_large_double_of_protobuf_is_no_rounded_integer_in_a_line_that_names_no_schema(tmp_path):
+    schemas = MemorySchemas()
+    schemas.add("sizes", 'syntax = "proto3"; message Size { double bytes = 1; string note = 2; }', PROTOBUF)
+    encoder = schema_encoder(schemas, "sizes")
+    old, new = (encoder.encode({"bytes": 1.5e16, "note": note}) for note in ("old", "new"))
+    (line,) = consumed_lines([Record(0, 0, None, old, ())], schemas)
+    edited = through_jq(with_fields(line, value_schema=None), lambda value: value.update(note="new"))
+    (record,), warnings = produced_records([edited], "--schema sizes", saved_registry(schemas, tmp_path / "registry"))
+    assert (record.value, warnings) == (new, [])
 
 
 def test_a_computed_number_is_sent_only_without_the_checksum(way):
