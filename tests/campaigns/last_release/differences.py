@@ -32,6 +32,7 @@ KINDS = (
     CHANGES,
     END_STATE,
 )
+NOTHING = "(nothing)"
 INTENDED = Path(__file__).with_name("intended.toml")
 UPGRADE_NOTES = ROOT / "CHANGELOG.md"
 
@@ -52,15 +53,16 @@ class Intended(NamedTuple):
     old: str = ""
     new: str = ""
     upgrade_note: str | None = None
-    inserted: str | None = None
+    ignored: str | None = None
 
     def covers(self, difference: Difference) -> bool:
-        if self.inserted and {*re.sub(self.inserted, "", difference.new).split(" | ")} != {
-            *difference.old.split(" | ")
-        }:
+        if self.ignored and self._other_rows(difference.old) != self._other_rows(difference.new):
             return False
         texts = ((self.line, str(difference.line)), (self.old, difference.old), (self.new, difference.new))
         return difference.kind in self.kinds and all(re.search(pattern, text) for pattern, text in texts)
+
+    def _other_rows(self, text: str) -> set[str]:
+        return {re.sub(self.ignored, "", row) for row in text.split(" | ")} - {"", NOTHING}
 
 
 def read_intended() -> list[Intended]:

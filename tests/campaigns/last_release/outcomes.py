@@ -5,7 +5,16 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from tests.campaigns.interrupted_changes.site import CRASHED
-from tests.campaigns.last_release.differences import CHANGES, CRASH, EXIT_CODE, FIGURES, OUTPUT, PROMPTS, Difference
+from tests.campaigns.last_release.differences import (
+    CHANGES,
+    CRASH,
+    EXIT_CODE,
+    FIGURES,
+    NOTHING,
+    OUTPUT,
+    PROMPTS,
+    Difference,
+)
 from tests.campaigns.last_release.versions import Line
 
 PROMPT = re.compile(r"(?m)^.*(?:\[y/N\]|\(y/n\)|name of the context:)")
@@ -29,7 +38,6 @@ VARYING = {
 BENCHMARK = re.compile(r"kcli (perf|\S+-perf-test|e2e-latency)\b")
 # In a benchmark, every other number is a time or a rate.
 MEASUREMENT = re.compile(rf'(?<!records": )(?>{NUMBER})(?! records(?!/))( [kKMG]?B\b)?')
-NOTHING = "(nothing)"
 
 
 class Outcome(NamedTuple):

@@ -127,8 +127,8 @@ def test_an_entry_covers_only_what_fits_all_of_its_patterns():
     assert not entry.covers(difference._replace(new="rejected: Missing required argument"))
 
 
-def test_an_entry_for_an_insertion_covers_no_other_change():
-    entry = Intended("Rates get a leading zero.", ["changes"], "^kcli reassign", inserted=r"(?<==)0(?=\d)")
+def test_an_entry_with_an_ignored_text_covers_no_other_change():
+    entry = Intended("Rates get a leading zero.", ["changes"], "^kcli reassign", ignored=r"(?<==)0(?=\d)")
     difference = Difference("changes", Line(("reassign", "apply")), "rate=50 | rate=7", "rate=050 | rate=07")
     assert entry.covers(difference)
     assert not entry.covers(difference._replace(new="rate=050 | rate=08"))
