@@ -194,6 +194,10 @@ class SimLoop(asyncio.SelectorEventLoop):
                 with contextlib.suppress(BaseException):  # in its process, so that the simulation sees it as dead
                     (contextvars.copy_context() if owner is None else owner.context).run(task.get_coro().close)
         self._tasks.clear()
+        # For each asynchronous generator that these have dropped, asyncio has scheduled a coroutine that cannot run.
+        for handle in list(self._ready):
+            for coroutine in filter(asyncio.iscoroutine, handle._args or ()):
+                coroutine.close()
 
     def _make_task(self, loop: Any, coro: Any, **options: Any) -> asyncio.Task[Any]:
         # Strong references: a task that is garbage collected runs its `finally` blocks, at a moment that no seed

@@ -1,6 +1,7 @@
 """Virtual time passes at once, orders are seeded, and a killed process does nothing more."""
 
 import asyncio
+import warnings
 from random import Random
 
 import pytest
@@ -175,3 +176,22 @@ def test_executor_jobs_are_delayed_and_dropped_for_killed_processes() -> None:
 
     simulate(main(), Random(1))
     assert done == ["slow"]
+
+
+def test_a_process_that_is_killed_inside_an_async_for_leaves_no_warning() -> None:
+    async def numbers():
+        yield 1
+
+    async def work() -> None:
+        async for _ in numbers():
+            await asyncio.sleep(60)
+
+    async def main() -> None:
+        process = Process("worker")
+        spawn(process, work)
+        await asyncio.sleep(1)
+        asyncio.get_running_loop().kill(process)
+
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        simulate(main())
+    assert caught == []
