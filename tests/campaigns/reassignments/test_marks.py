@@ -120,6 +120,18 @@ def test_a_user_who_may_not_read_rates_removes_those_of_execute_and_throttle(sto
     assert story.configs() == {}
 
 
+def test_throttle_keeps_the_rates_that_it_may_not_read_and_has_not_set(story, ann):
+    story.topic("a", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "77777777"
+    story.ann.admin.denies_broker_configs = True
+    ann("execute PLAN", a=[(1,)])
+    before = story.configs()
+    assert "--execute --additional --throttle RATE" in "".join(ann("throttle 50MB", exit_code=1))
+    assert story.configs() == before
+    ann("--execute --additional --reassignment-json-file PLAN --throttle 5000", a=[(1,)])
+    assert story.configs()["1"] == rates("5000")
+
+
 def test_verify_says_that_it_cannot_read_the_rates_of_another_machine(story, ann, bob):
     story.topic("a", (0,))
     story.ann.admin.denies_broker_configs = True
