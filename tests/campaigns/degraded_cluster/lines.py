@@ -277,7 +277,8 @@ CHANGES = [
     Line(FILL, WRITE),
     Line("produce users --key u7 --null", WRITE, caveat="other partitions may have the key", sample=UNRESTRICTED),
     Line("copy accounts --to-topic bystander", f"{READ} {WRITE} {CONFIGS}"),
-    Line("copy accounts --to-topic bystander --groups audit", f"{COMMIT} {WRITE} {CONFIGS}"),
+    # The topic has an open transaction, so the cutover needs a confirmation.
+    Line("copy accounts --to-topic bystander --groups audit --yes", f"{COMMIT} {WRITE} {CONFIGS}"),
     Line("dead-letters replay orders.DLT", f"{READ} {WRITE}"),
     Line("client-metrics --alter --name all --interval 5000", ALTER_CLUSTER_CONFIGS),
     Line("client-metrics --delete --name latency", ALTER_CLUSTER_CONFIGS),
