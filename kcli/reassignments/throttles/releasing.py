@@ -35,6 +35,7 @@ class Scope(NamedTuple):
     may_be_dead  whether a throttle on a broker that is down is only a note, and no failure
     topics_only  at controllers, which report neither rates nor all topics: the topics to release
     is_sweep     whether the command has no plan, so that every broker and topic that it cannot read is reported
+    plan         the command's plan, even if this machine has started it. Its topics are reported if they cannot be read
     """
 
     entries: Entries = ()
@@ -44,6 +45,12 @@ class Scope(NamedTuple):
     may_be_dead: bool = False
     topics_only: Collection[str] | None = None
     is_sweep: bool = False
+    plan: ReassignmentPlan | None = None
+
+    @property
+    def plan_topics(self) -> set[str]:
+        plan = self.plan or self.foreign
+        return {target.topic for target in plan.targets} if plan else set()
 
     def concerns(self, keys: Iterable[ConfigKey]) -> set[ConfigKey]:
         if self.places is None:
@@ -153,8 +160,7 @@ def _read_cluster(
     written  what this machine has set. It stands for the configs whose values the user cannot see
     """
     alive = {broker.id for broker in admin.describe_cluster().brokers}
-    topics = {*(topic.name for topic in admin.list_topics()), *places(written).topics}
-    topics.update(target.topic for target in (scope.foreign.targets if scope.foreign else ()))
+    topics = {*(topic.name for topic in admin.list_topics()), *places(written).topics, *scope.plan_topics}
     visible, unresponsive = cluster_throttles.read_throttles(admin, alive, topics)
     responding = alive - unresponsive
     configs = {key: value for key, value in written.items() if key.kind == "topic" or int(key.name) in responding}
@@ -304,8 +310,8 @@ def _restored_rates(changes: ConfigChanges, release: Release) -> dict[ConfigKey,
 
 def _unknown_places(scope: Scope, planned: Forecast) -> LeftoverThrottles:
     """Return where a plan may have a throttle that this user cannot see."""
-    targets = scope.foreign.targets if scope.foreign and scope.topics_only is None else ()
-    keys = _config_keys(planned.release.named.intersection(planned.cluster.alive), (target.topic for target in targets))
+    topics = scope.plan_topics if scope.topics_only is None else ()
+    keys = _config_keys(planned.release.named.intersection(planned.cluster.alive), topics)
     return places(keys - planned.cluster.configs.keys() - planned.unread.keys())
 
 

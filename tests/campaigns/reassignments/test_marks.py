@@ -179,12 +179,17 @@ def test_stop_only_counts_many_topics_that_it_cannot_read(story, ann, count, pla
     assert f"has left a throttle on {places}" in ann("stop --yes")[1]
 
 
-def test_verify_says_that_it_cannot_read_the_topics_of_another_machines_plan(story, ann, bob):
+@pytest.mark.parametrize("is_own_plan", [False, True])
+def test_verify_says_that_it_cannot_read_the_topics_of_its_plan(story, ann, bob, is_own_plan):
     story.topic("a", (0,))
-    bob("execute PLAN --throttle 50MB", a=[(1,)])
+    (ann if is_own_plan else bob)("execute PLAN --throttle 50MB", a=[(1,)])
     story.play(10)
     story.ann.admin.denies_topic_configs = True
-    assert "The throttles on topic a cannot be read" in ann("verify PLAN", a=[(1,)])[1]
+    output, errors = ann("verify PLAN", a=[(1,)], columns=80)
+    assert "The throttles on topic a cannot be read" in errors
+    assert "have been cleared" not in output
+    ann("--verify --reassignment-json-file PLAN", a=[(1,)])
+    assert story.configs() == {}
 
 
 @pytest.mark.parametrize("option", ["", "--dry-run"])
