@@ -55,6 +55,8 @@ class GroupMove:
     The constructor reads the groups on both sides, and raises Failure if one is unknown or cannot be read.
 
     may_skip  whether a group may be moved past records that other producers have written among the copies
+
+    `checked_ends` has the offset in each target partition up to which `skipped_older_records` has looked.
     """
 
     def __init__(
@@ -74,6 +76,7 @@ class GroupMove:
         self._finder = finder
         self._may_skip = may_skip
         self._warnings = list[str]()
+        self.checked_ends: Mapping[TopicPartition, int] = {}
         self._resources = CommittedOffsets(target_admin, finder.target_cluster.connection)
         self._active_before = self._active_groups()
         self._offsets = self._source_offsets()
@@ -135,6 +138,7 @@ class GroupMove:
             starts = finder.target.offsets(dict.fromkeys(targets, LATEST))
         if earlier:
             starts |= {target: history.start for target, history in earlier.history.targets.items()}
+        self.checked_ends = starts
         spans = {
             group: [self._unread(group, tp, starts[tp]) for tp in map(finder.target_of, offsets) if tp in starts]
             for group, offsets in self._offsets.items()

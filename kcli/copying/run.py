@@ -159,6 +159,8 @@ class CopyRun:
             with request.target.named_in_failures():
                 topics.create(self._target_admin, self._target, copy_plan.new_topics)
         run_journal = run_journal or self._open_journal()
+        if groups:  # the records that have arrived since are then checked with those among the copies
+            state = state._replace(history=state.history.with_starts(groups.checked_ends))
         report, state = self._copy(copy_plan, run_journal, self._with_target_starts(state, copy_plan), schemas)
         return groups.commit(report, state) if groups else report
 

@@ -23,6 +23,7 @@ LEFT_OUT = re.compile("Stays: |cannot be undone|is not cordoned")
 # A planner avoids a broker whose log directories it could not read, so it makes another plan.
 OTHER_PLAN = "does not report its disk space"
 OUTDATED_PROMPT = "while the prompt was open"
+SKIPS_RECORDS = "skips records that other producers may have written"
 IDENTIFYING = ("Metadata", "DescribeCluster", "GET /v1/metadata/id")
 
 
@@ -113,10 +114,16 @@ class Judge:
     def _check_new_record(self, case, observed):
         """The result must be the same as if the record had arrived before the command, or after it.
 
-        A command may also stop without a change, if its prompt has not shown the record.
+        A command may also stop without a change, if its prompt has not shown the record. A copy that finds the
+        record among its own must leave the groups' offsets as they are, unless the user has agreed to skip it.
         """
         if case.is_typed and OUTDATED_PROMPT in observed.result.output and observed.facts == observed.after:
             return
+        if SKIPS_RECORDS in " ".join(observed.result.output.split()):
+            has_committed = any(key[0] == "offset" for key in changed_keys(observed.after, observed.facts))
+            is_confirmed = "Copy anyway" in observed.result.output
+            if (observed.result.code, has_committed) == (1, False) or (is_confirmed and observed.result.code == 0):
+                return
         outcomes = [(run.result.code, run.facts) for run in self._record_outside]
         if (observed.result.code, observed.facts) not in outcomes:
             differences = [f"exit code {code} {_differences(facts, observed.facts)}" for code, facts in outcomes]
