@@ -153,7 +153,7 @@ class Judge:
         seen_before, seen_after = self._visibility(case, observed)
         if seen_before and not seen_after:
             return  # Kafka has no compare-and-set
-        is_reported = REPORTED in observed.result.output or self._has_started_over(observed, first)
+        is_reported = REPORTED in observed.result.output or self._has_started_over(case, observed, first)
         if seen_before and ours & theirs and not is_reported:
             yield f"overwritten in silence: {_differences(observed.after, observed.facts, theirs)}"
         states = (observed.before, observed.facts)
@@ -168,13 +168,16 @@ class Judge:
         if is_left_alone and (touched := changed_keys(observed.facts, observed.undone[1]) & theirs):
             yield f"undo has changed the colleague's topic: {sorted(touched, key=str)}"
 
-    def _has_started_over(self, observed, colleague_first):
-        """Return whether a reassignment has shown the colleague's replicas, as if they had been there at its start.
+    def _has_started_over(self, case, observed, colleague_first):
+        """Return whether the command has shown the colleague's change, as if that had been there at its start.
 
-        It reads again if another broker knows newer replicas, and cannot tell such a change from lagging metadata.
+        A reassignment reads again if another broker knows newer replicas, and cannot tell such a change from lagging
+        metadata. The first read of a registry's list ends only with its second page.
         """
         is_shown = observed.result.output == colleague_first.result.output != self._clean.result.output
-        return is_shown and observed.facts == colleague_first.facts and "reassign" in self._stage.scenario.line
+        pages = [point for point in observed.points[: case.position] if point.name.startswith("GET /subjects/")]
+        is_first_read = "reassign" in self._stage.scenario.line or len(pages) == 1
+        return is_shown and observed.facts == colleague_first.facts and is_first_read
 
     def _visibility(self, case, observed):
         """Return whether the command had read the resource before the change, and could see the change in time.
