@@ -130,7 +130,9 @@ def forecast(admin: Admin, scope: Scope, ending: Collection[TopicPartition] = ()
     if scope.is_partial:
         changes = {key: release.changes[key] for key in scope.concerns(release.changes)}
         release = release._replace(changes=changes, after=throttle_configs.with_changes(cluster.configs, changes))
-    unread_keys = {*own, *claims} - cluster.configs.keys()
+    # This machine remembers only the rates of its throttle, since the lists show their marks themselves.
+    own_lists = _config_keys((), scope.plan_topics) if own and not scope.foreign else set()
+    unread_keys = {*own, *claims, *own_lists} - cluster.configs.keys()
     dead = {*places(unread_keys).brokers, *release.named}.difference(cluster.alive)
     removed = unregistered_brokers(admin, query_release(admin), dead) if dead else frozenset()
     unread = dict[ConfigKey, Failure]()

@@ -303,12 +303,7 @@ CHANGES = [
     # The exit code of doctor is the result of its checks.
     Line("doctor leaders --fix --yes", MOVE, caveat="Unknown: |no visible topics"),
     Line("reassign --execute --reassignment-json-file reordered.json", MOVE),
-    Line(
-        "reassign verify plan.json",
-        THROTTLE,
-        caveat="The throttles on topic orders cannot be read",
-        before=("reassign execute plan.json --throttle 10MB",),
-    ),
+    Line("reassign verify plan.json", THROTTLE, before=("reassign execute plan.json --throttle 10MB",)),
     Line("reassign cancel plan.json", THROTTLE, before=(SLOW_MOVE,)),
     Line("reassign apply plan.json --throttle 10MB --yes", THROTTLE),
     Line("reassign rollback --yes", MOVE, before=("reassign apply plan.json --yes",)),

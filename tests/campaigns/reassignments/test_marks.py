@@ -185,8 +185,9 @@ def test_verify_says_that_it_cannot_read_the_topics_of_its_plan(story, ann, bob,
     (ann if is_own_plan else bob)("execute PLAN --throttle 50MB", a=[(1,)])
     story.play(10)
     story.ann.admin.denies_topic_configs = True
-    output, errors = ann("verify PLAN", a=[(1,)], columns=80)
-    assert "The throttles on topic a cannot be read" in errors
+    output, errors = ann("verify PLAN", a=[(1,)], columns=80, exit_code=int(is_own_plan))
+    assert "topic a" in errors
+    assert "cannot be read" in errors
     assert "have been cleared" not in output
     ann("--verify --reassignment-json-file PLAN", a=[(1,)])
     assert story.configs() == {}
