@@ -126,10 +126,14 @@ def test_throttle_keeps_the_rates_that_it_may_not_read_and_has_not_set(story, an
     story.ann.admin.denies_broker_configs = True
     ann("execute PLAN", a=[(1,)])
     before = story.configs()
-    assert "--execute --additional --throttle RATE" in "".join(ann("throttle 50MB", exit_code=1))
+    for line in ("throttle 50MB --dry-run", "throttle 50MB"):
+        assert "Get the DescribeConfigs permission" in "".join(ann(line, exit_code=1))
     assert story.configs() == before
-    ann("--execute --additional --reassignment-json-file PLAN --throttle 5000", a=[(1,)])
-    assert story.configs()["1"] == rates("5000")
+    story.ann.admin.denies_broker_configs = False
+    ann("throttle 50MB")
+    assert story.configs()["1"][FOLLOWER_RATE] == f"00{50 * MB}"
+    ann("cancel PLAN", a=[(1,)])
+    assert story.configs() == before
 
 
 def test_verify_says_that_it_cannot_read_the_rates_of_another_machine(story, ann, bob):
