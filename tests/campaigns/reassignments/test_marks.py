@@ -147,6 +147,21 @@ def test_verify_says_that_it_cannot_read_the_rates_of_another_machine(story, ann
     assert story.configs() == {}
 
 
+def test_the_advice_for_unreadable_throttles_keeps_a_permanent_rate(story, ann):
+    story.topic("a", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "77777777"
+    before = story.configs()
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.ann.admin.denies_topic_configs = True
+    ann("verify PLAN --wait", a=[(1,)], exit_code=1)
+    _, errors = ann("verify PLAN", a=[(1,)])
+    assert "Verify the plan with the DescribeConfigs permission" in errors
+    assert "also deletes permanent rates" in errors
+    story.ann.admin.denies_topic_configs = False
+    ann("verify PLAN", a=[(1,)])
+    assert story.configs() == before
+
+
 def test_leftovers_are_unknown_to_a_user_who_may_not_read_rates(story, ann, bob):
     story.topic("a", (0,))
     story.ann.admin.denies_broker_configs = True
@@ -195,6 +210,21 @@ def test_verify_says_that_it_cannot_read_the_topics_of_its_plan(story, ann, bob,
     assert "have been cleared" not in output
     ann("--verify --reassignment-json-file PLAN", a=[(1,)])
     assert story.configs() == {}
+
+
+def test_the_advice_for_unreadable_throttles_keeps_a_permanent_rate(story, ann):
+    story.topic("a", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "77777777"
+    before = story.configs()
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.ann.admin.denies_topic_configs = True
+    ann("verify PLAN --wait", a=[(1,)], exit_code=1)
+    _, errors = ann("verify PLAN", a=[(1,)])
+    assert "Verify the plan with the DescribeConfigs permission" in errors
+    assert "also deletes permanent rates" in errors
+    story.ann.admin.denies_topic_configs = False
+    ann("verify PLAN", a=[(1,)])
+    assert story.configs() == before
 
 
 @pytest.mark.parametrize("option", ["", "--dry-run"])
