@@ -131,7 +131,7 @@ def forecast(admin: Admin, scope: Scope, ending: Collection[TopicPartition] = ()
         changes = {key: release.changes[key] for key in scope.concerns(release.changes)}
         release = release._replace(changes=changes, after=throttle_configs.with_changes(cluster.configs, changes))
     # This machine remembers only the rates of its throttle, since the lists show their marks themselves.
-    own_lists = _config_keys((), scope.plan_topics) if own and not scope.foreign else set()
+    own_lists = _config_keys((), _own_topics(admin, scope)) if own else set()
     unread_keys = {*own, *claims, *own_lists} - cluster.configs.keys()
     dead = {*places(unread_keys).brokers, *release.named}.difference(cluster.alive)
     removed = unregistered_brokers(admin, query_release(admin), dead) if dead else frozenset()
@@ -146,6 +146,14 @@ def forecast(admin: Admin, scope: Scope, ending: Collection[TopicPartition] = ()
     swept = _config_keys(cluster.alive, topics) if scope.is_sweep else set()
     unreadable = places(swept - cluster.configs.keys() - unread.keys())
     return Forecast(cluster, release, entries, own, unread, frozenset(dead - removed), unreadable)
+
+
+def _own_topics(admin: Admin, scope: Scope) -> set[str]:
+    """Return the topics in the scope that a reassignment of this machine may have throttled."""
+    if not scope.is_sweep:
+        return set() if scope.foreign else scope.plan_topics
+    history = journal.recent_entries(admin.cluster_id())
+    return {target.topic for entry in history if entry.throttle and entry.outcome != "done" for target in entry.plan}
 
 
 def _config_keys(brokers: Collection[int], topics: Iterable[str]) -> set[ConfigKey]:

@@ -110,13 +110,42 @@ def test_a_machine_removes_its_throttle_although_the_cluster_shows_no_mark(story
 
 
 @pytest.mark.parametrize("line", ["verify PLAN --wait", "cancel PLAN", "stop --yes"])
-def test_a_user_who_may_not_read_rates_removes_those_of_execute_and_throttle(story, ann, line):
+def test_a_user_who_may_not_read_rates_changes_and_removes_those_of_execute(story, ann, line):
     story.topic("a", (0,))
     story.ann.admin.denies_broker_configs = True
     ann("execute PLAN --throttle 1MB", a=[(1,)])
-    ann("throttle 50MB")
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
     assert story.configs()["1"] == rates(f"0{50 * MB}")
     ann(line, a=[(1,)])
+    assert story.configs() == {}
+
+
+@pytest.mark.parametrize("release", ["verify PLAN --wait", "cancel PLAN", "stop --yes"])
+@pytest.mark.parametrize("is_denied_at_the_end", [False, True])
+@pytest.mark.parametrize(("change", "exit_code"), [("throttle 80MB", 1), ("execute PLAN --throttle 80MB", 0)])
+def test_a_saved_rate_survives_the_loss_of_the_permission(story, ann, change, exit_code, is_denied_at_the_end, release):
+    story.topic("a", (0,))
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "77777777"
+    before = story.configs()
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.ann.admin.denies_broker_configs = True
+    ann(change, a=[(1,)], exit_code=exit_code)
+    story.ann.admin.denies_broker_configs = is_denied_at_the_end
+    ann(release, a=[(1,)])
+    assert story.configs() == before
+
+
+@pytest.mark.parametrize("line", ["stop --yes", "unthrottle --leftovers"])
+def test_a_sweep_fails_if_it_cannot_read_a_topic_that_this_machine_has_throttled(story, ann, line):
+    story.topic("a", (0,))
+    story.topic("b", (2,))
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.ann.admin.denies_topic_configs = True
+    _, errors = ann(line, exit_code=1)
+    assert "The throttle on topic a was not cleared" in errors
+    assert "It is unknown whether kcli has left a throttle on topic b," in errors
+    story.ann.admin.denies_topic_configs = False
+    ann("stop --yes")
     assert story.configs() == {}
 
 
@@ -145,21 +174,6 @@ def test_verify_says_that_it_cannot_read_the_rates_of_another_machine(story, ann
     assert "have been cleared" not in output
     ann("--verify --reassignment-json-file PLAN", a=[(1,)])
     assert story.configs() == {}
-
-
-def test_the_advice_for_unreadable_throttles_keeps_a_permanent_rate(story, ann):
-    story.topic("a", (0,))
-    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "77777777"
-    before = story.configs()
-    ann("execute PLAN --throttle 50MB", a=[(1,)])
-    story.ann.admin.denies_topic_configs = True
-    ann("verify PLAN --wait", a=[(1,)], exit_code=1)
-    _, errors = ann("verify PLAN", a=[(1,)])
-    assert "Verify the plan with the DescribeConfigs permission" in errors
-    assert "also deletes permanent rates" in errors
-    story.ann.admin.denies_topic_configs = False
-    ann("verify PLAN", a=[(1,)])
-    assert story.configs() == before
 
 
 def test_leftovers_are_unknown_to_a_user_who_may_not_read_rates(story, ann, bob):
