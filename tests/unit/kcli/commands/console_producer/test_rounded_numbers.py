@@ -211,14 +211,28 @@ COPIES = [
 @pytest.mark.parametrize("copy", COPIES)
 def test_a_copy_of_a_rounded_number_is_sent_only_without_the_checksum(way, copy):
     line = with_fields(through_jq(way.line(ORDER)), **copy)
-    with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID} in value_decoded was rounded, .* has a copy of it"):
+    with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID} in value_decoded may .* has a copy of it"):
         way.produced(line)
     assert way.produced(with_fields(line, value_checksum=None))[0]
 
 
-def test_a_copy_of_a_rounded_number_gets_one_warning_without_the_consumers_schema_file(tmp_path):
-    line = with_fields(through_jq(Way("file", tmp_path).line(ORDER)), key=ROUNDED_ID)
-    _, (warning,) = produced_records([line, line], "")
+def test_a_copy_of_a_rounded_number_is_rejected_without_the_consumers_schema_file(tmp_path):
+    line = through_jq(Way("file", tmp_path).line(ORDER))
+    assert produced_records([with_fields(line, key=str(ID))], "")[0]
+    with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID} in value_decoded may .* has a copy of it"):
+        produced_records([with_fields(line, key=ROUNDED_ID)], "")
+
+
+def test_a_copy_of_a_number_that_only_looks_rounded_is_sent_without_the_consumers_schema_file(tmp_path):
+    line = through_jq(Way("file", tmp_path).line(ORDER | {"id": ROUNDED_ID, "items": []}))
+    (sent,), warnings = produced_records([with_fields(line, key=ROUNDED_ID)], "")
+    assert (sent.key, warnings) == (str(ROUNDED_ID).encode(), [])
+
+
+def test_a_copy_of_a_rounded_number_gets_one_warning_in_a_plain_format_without_its_bytes(tmp_path):
+    line = with_fields(through_jq(Way("json", tmp_path).line(ORDER)), key=ROUNDED_ID, value=None)
+    _, warnings = produced_records([line, line], "--value-format json")
+    (warning,) = [warning for warning in warnings if "copied" in warning]
     assert f"{ROUNDED_ID} may have been rounded, as by jq, and copied from value_decoded" in warning
 
 

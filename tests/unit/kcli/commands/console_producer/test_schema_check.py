@@ -246,7 +246,9 @@ def test_the_checksum_selects_one_advice(registry_url):
     (line,) = consumed_lines([Record(0, 0, None, b"[1]", ())], value_format=Format("json"))
     advice_by_edit = {
         changed(line, value="[2]"): "To send the bytes, filter the lines with: jq -c 'del(.value_decoded)'",
-        changed(line, value_decoded=[2]): "To send value_decoded, add the consumer's --value-format or --value-schema.",
+        changed(line, value_decoded=[2]): (
+            "To send value_decoded, add the consumer's --value-format or --value-schema FILE, or --schema SUBJECT."
+        ),
         changed(LINE, value_decoded={"n": 2}): (
             "To encode value_decoded with a schema from this cluster's registry, add --schema SUBJECT."
         ),
