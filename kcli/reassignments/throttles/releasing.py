@@ -52,6 +52,11 @@ class Scope(NamedTuple):
         plan = self.plan or self.foreign
         return {target.topic for target in plan.targets} if plan else set()
 
+    @property
+    def is_own_plan(self) -> bool:
+        """Whether the command verifies, cancels or withdraws a plan that this machine has started."""
+        return self.is_partial or (self.plan is not None and self.foreign is None)
+
     def concerns(self, keys: Iterable[ConfigKey]) -> set[ConfigKey]:
         if self.places is None:
             return {*keys}
@@ -151,7 +156,7 @@ def forecast(admin: Admin, scope: Scope, ending: Collection[TopicPartition] = ()
 def _own_topics(admin: Admin, scope: Scope) -> set[str]:
     """Return the topics in the scope that a reassignment of this machine may have throttled."""
     if not scope.is_sweep:
-        return set() if scope.foreign else scope.plan_topics
+        return scope.plan_topics if scope.is_own_plan else set()
     history = journal.recent_entries(admin.cluster_id())
     return {target.topic for entry in history if entry.throttle and entry.outcome != "done" for target in entry.plan}
 
@@ -167,13 +172,19 @@ def _read_cluster(
 ) -> tuple[ClusterThrottles, set[str], set[int]]:
     """Return all throttles, all topics, and the brokers that do not respond.
 
-    written  what this machine has set. It stands for the configs whose values the user cannot see
+    written  what this machine has set. It stands for the rates that an old broker hides. Somebody may have replaced it
+             since, so it stands for the configs that the user may not read only at the end of this machine's own plan
     """
     alive = {broker.id for broker in admin.describe_cluster().brokers}
     topics = {*(topic.name for topic in admin.list_topics()), *places(written).topics, *scope.plan_topics}
     visible, unresponsive = cluster_throttles.read_throttles(admin, alive, topics)
     responding = alive - unresponsive
-    configs = {key: value for key, value in written.items() if key.kind == "topic" or int(key.name) in responding}
+    configs = {
+        key: value
+        for key, value in written.items()
+        if throttle_configs.is_hidden(key, visible)
+        or (scope.is_own_plan and (key.kind == "topic" or int(key.name) in responding))
+    }
     configs.update(visible)
     # The moves are read last, because a throttle is set before its move starts.
     moves = {move.topic_partition: move for move in admin.list_partition_reassignments()}

@@ -109,7 +109,7 @@ def test_a_machine_removes_its_throttle_although_the_cluster_shows_no_mark(story
     assert story.configs() == {}
 
 
-@pytest.mark.parametrize("line", ["verify PLAN --wait", "cancel PLAN", "stop --yes"])
+@pytest.mark.parametrize("line", ["verify PLAN --wait", "cancel PLAN"])
 def test_a_user_who_may_not_read_rates_changes_and_removes_those_of_execute(story, ann, line):
     story.topic("a", (0,))
     story.ann.admin.denies_broker_configs = True
@@ -120,7 +120,7 @@ def test_a_user_who_may_not_read_rates_changes_and_removes_those_of_execute(stor
     assert story.configs() == {}
 
 
-@pytest.mark.parametrize("release", ["verify PLAN --wait", "cancel PLAN", "stop --yes"])
+@pytest.mark.parametrize("release", ["verify PLAN --wait", "cancel PLAN"])
 @pytest.mark.parametrize("is_denied_at_the_end", [False, True])
 @pytest.mark.parametrize(("change", "exit_code"), [("throttle 80MB", 1), ("execute PLAN --throttle 80MB", 0)])
 def test_a_saved_rate_survives_the_loss_of_the_permission(story, ann, change, exit_code, is_denied_at_the_end, release):
@@ -133,6 +133,34 @@ def test_a_saved_rate_survives_the_loss_of_the_permission(story, ann, change, ex
     story.ann.admin.denies_broker_configs = is_denied_at_the_end
     ann(release, a=[(1,)])
     assert story.configs() == before
+
+
+@pytest.mark.parametrize("start", ["execute PLAN", KAFKAS_EXECUTE])
+@pytest.mark.parametrize("denial", ["denies_broker_configs", "denies_topic_configs"])
+@pytest.mark.parametrize(
+    ("line", "exit_code"),
+    [("stop --yes", 1), ("unthrottle --leftovers", 1), (f"apply PLAN {APPLY} --throttle none", 0), ("verify PLAN", 1)],
+)
+def test_an_outdated_record_changes_no_config_that_cannot_be_read(story, ann, bob, start, denial, line, exit_code):
+    story.topic("a", (0,))
+    story.topic("b", (2, 0))
+    setattr(story.ann.admin, denial, True)
+    ann(f"{start} --throttle 50000000", a=[(1,)])
+    story.play(10)
+    bob("--verify --reassignment-json-file PLAN", a=[(1,)])
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "44444444"
+    story.cluster.configs["topic", "a"][FOLLOWERS] = "*"
+    before = story.configs()
+    ann(line, b=[(0, 2)], exit_code=exit_code)
+    assert story.configs() == before
+
+
+def test_after_a_stop_that_cannot_read_the_rates_verify_restores_them(story, ann, permanent):
+    ann("execute PLAN --throttle 50MB", a=[(1,)])
+    story.ann.admin.denies_broker_configs = True
+    assert "The throttle on broker 1 was not cleared" in ann("stop --yes", exit_code=1)[1]
+    ann("verify PLAN", a=[(1,)])
+    assert story.configs() == permanent
 
 
 @pytest.mark.parametrize("line", ["stop --yes", "unthrottle --leftovers"])
