@@ -205,6 +205,7 @@ COPIES = [
     {"key": f"order-{ROUNDED_ID}"},
     {"headers": {"id": str(ROUNDED_ID)}},
     {"value_decoded": ORDER | {"id": ROUNDED_ID, "note": str(ROUNDED_ID)}},
+    {"key": ROUNDED_ID, "value_decoded": ORDER | {"id": 0}},
 ]
 
 
@@ -221,6 +222,25 @@ def test_a_copy_of_a_rounded_number_is_rejected_without_the_consumers_schema_fil
     assert produced_records([with_fields(line, key=str(ID))], "")[0]
     with pytest.raises(Failure, match=f"Line 1: {ROUNDED_ID} in value_decoded may .* has a copy of it"):
         produced_records([with_fields(line, key=ROUNDED_ID)], "")
+
+
+def test_a_rounded_copy_in_a_new_typed_key_is_rejected(way):
+    line = through_jq(way.line(ORDER))
+    options = f"{way.options} --key-format long"
+    (sent,), _ = produced_records([with_fields(line, key_decoded=ID)], options, way.registry_url)
+    assert sent.key == ID.to_bytes(8)
+    with pytest.raises(Failure, match="has a copy of it"):
+        produced_records([with_fields(line, key_decoded=ROUNDED_ID)], options, way.registry_url)
+
+
+def test_an_exact_key_beside_a_rounded_number_passes_with_the_advised_schema(tmp_path):
+    way = Way("file", tmp_path)
+    order = ORDER | {"id": ROUNDED_ID}
+    line = with_fields(through_jq(way.line(order)), key=str(ROUNDED_ID))
+    with pytest.raises(Failure) as raised:
+        produced_records([line], "")
+    assert "If the copy is right, add the consumer's --value-schema FILE" in raised.value.advice
+    assert way.produced(line)[0] == way.data(order)
 
 
 def test_a_copy_of_a_number_that_only_looks_rounded_is_sent_without_the_consumers_schema_file(tmp_path):
