@@ -155,6 +155,22 @@ def test_an_outdated_record_changes_no_config_that_cannot_be_read(story, ann, bo
     assert story.configs() == before
 
 
+def test_a_rejected_execute_withdraws_the_rates_that_it_cannot_read(story, ann):
+    story.topic("a", (0,))
+    story.ann.admin.denies_broker_configs = True
+    story.ann.admin.rejected_partitions = {("a", 0)}
+    ann("execute PLAN --throttle 50MB", a=[(1,)], exit_code=1)
+    assert story.configs() == {}
+
+
+def test_stop_removes_the_hidden_rates_of_kafkas_form(story, ann):
+    story.topic("a", (0,))
+    story.ann.admin.hides_rates = True
+    ann(f"{KAFKAS_EXECUTE} --throttle 5000", a=[(1,)])
+    ann("stop --yes")
+    assert story.configs() == {}
+
+
 def test_after_a_stop_that_cannot_read_the_rates_verify_restores_them(story, ann, permanent):
     ann("execute PLAN --throttle 50MB", a=[(1,)])
     story.ann.admin.denies_broker_configs = True
@@ -167,6 +183,8 @@ def test_after_a_stop_that_cannot_read_the_rates_verify_restores_them(story, ann
 def test_a_sweep_fails_if_it_cannot_read_a_topic_that_this_machine_has_throttled(story, ann, line):
     story.topic("a", (0,))
     story.topic("b", (2,))
+    ann("execute PLAN", b=[(3,)])
+    story.play(10)
     ann("execute PLAN --throttle 50MB", a=[(1,)])
     story.ann.admin.denies_topic_configs = True
     _, errors = ann(line, exit_code=1)

@@ -224,6 +224,18 @@ def test_a_copy_of_a_rounded_number_is_rejected_without_the_consumers_schema_fil
         produced_records([with_fields(line, key=ROUNDED_ID)], "")
 
 
+def test_a_key_that_looks_rounded_is_no_copy_of_another_number(way):
+    line = with_fields(through_jq(way.line(ORDER)), key=str(ROUNDED_ID + 256_000))
+    assert way.produced(line)[0] == way.data(ORDER)
+
+
+def test_a_rounded_copy_needs_no_schema_if_kcli_can_read_the_bytes(tmp_path):
+    way = Way("avro ID", tmp_path)
+    with pytest.raises(Failure) as raised:
+        produced_records([with_fields(through_jq(way.line(ORDER)), key=ROUNDED_ID)], "", way.registry_url)
+    assert raised.value.advice.endswith("If the copy is right, remove value_checksum.")
+
+
 def test_a_rounded_copy_in_a_new_typed_key_is_rejected(way):
     line = through_jq(way.line(ORDER))
     options = f"{way.options} --key-format long"
