@@ -29,6 +29,8 @@ ADDED_BROKER = 3
 REPLACED_BROKER = 2
 BROKER_CONFIGS = {"auto.leader.rebalance.enable": "false", "replica.fetch.max.bytes": "50000"}
 VALUES = [os.urandom(10_000) for _ in range(30)]
+# The leader of a new partition can reject the first batch, whose retry would then follow the later batches.
+PRODUCER_CONFIGS = {"batch.size": 20_000, "enable.idempotence": True, "max.in.flight": 1}
 # The first attempt of a job has this rate, so that it is still copying when it is killed.
 SLOW_RATE = "10kB"
 LATE_START_S = 3
@@ -63,7 +65,8 @@ class GuidePlayer:
         assert self._killed_jobs == 3
         for topic in ("bookings", "clicks"):
             for partition in self._partitions(topic):
-                assert [record.value for record in consume(self._bootstrap, topic, partition=partition.id)] == VALUES
+                values = [record.value for record in consume(self._bootstrap, topic, partition=partition.id)]
+                assert values == VALUES, f"{topic}-{partition.id} has the values {[*map(VALUES.index, values)]}"
 
     def _play_guide(self, name: str, language: str) -> None:
         text = (ROOT / "docs/guides" / name).read_text()
@@ -149,8 +152,8 @@ class GuidePlayer:
     def _fill(self, topic: str) -> None:
         self._expect(lambda: bool(self._partitions(topic)), "the new topic")
         for partition in self._partitions(topic):
-            sent = produce(self._bootstrap, topic, VALUES, partition=partition.id, config={"batch.size": 20_000})
-            assert not sent.errors
+            sent = produce(self._bootstrap, topic, VALUES, partition=partition.id, config=PRODUCER_CONFIGS)
+            assert [sent.offsets.get(value) for value in VALUES] == [*range(len(VALUES))], sent.errors.values()
 
     def _expect(self, condition: Callable[[], bool], description: str) -> None:
         until(condition, 60, description, SLOW_STEP_S)
