@@ -23,14 +23,12 @@ from tests.support.servers.broker import RunningKcli
 from tests.support.servers.nodes import HOST, Node
 from tests.support.servers.throttles import has_throttles
 from tests.support.waiting import SLOW_STEP_S, until
-from tests.support.workloads.clients import consume, produce
+from tests.support.workloads.clients import IN_ORDER, consume, produce
 
 ADDED_BROKER = 3
 REPLACED_BROKER = 2
 BROKER_CONFIGS = {"auto.leader.rebalance.enable": "false", "replica.fetch.max.bytes": "50000"}
 VALUES = [os.urandom(10_000) for _ in range(30)]
-# The leader of a new partition can reject the first batch, whose retry would then follow the later batches.
-PRODUCER_CONFIGS = {"batch.size": 20_000, "enable.idempotence": True, "max.in.flight": 1}
 # The first attempt of a job has this rate, so that it is still copying when it is killed.
 SLOW_RATE = "10kB"
 LATE_START_S = 3
@@ -152,7 +150,9 @@ class GuidePlayer:
     def _fill(self, topic: str) -> None:
         self._expect(lambda: bool(self._partitions(topic)), "the new topic")
         for partition in self._partitions(topic):
-            sent = produce(self._bootstrap, topic, VALUES, partition=partition.id, config=PRODUCER_CONFIGS)
+            sent = produce(
+                self._bootstrap, topic, VALUES, partition=partition.id, config=IN_ORDER | {"batch.size": 20_000}
+            )
             assert [sent.offsets.get(value) for value in VALUES] == [*range(len(VALUES))], sent.errors.values()
 
     def _expect(self, condition: Callable[[], bool], description: str) -> None:

@@ -14,7 +14,7 @@ from kcli.printing import print_result
 from tests.support.apache_kafka.kafka_releases import ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import RunningKcli
 from tests.support.waiting import SLOW_STEP_S, until
-from tests.support.workloads.clients import consume, produce
+from tests.support.workloads.clients import IN_ORDER, consume, produce
 
 LIVE, THROTTLED, CRASHING = 0, 1, 2
 COMMAND_S = 180
@@ -76,7 +76,7 @@ class User:
         (self._directory / f"{topic}.json").write_text(json.dumps(plan))
 
     def fill(self, topic: str) -> None:
-        assert not produce(self._bootstrap, topic, VALUES, config={"batch.size": FETCH_BYTES, "acks": "all"}).errors
+        assert not produce(self._bootstrap, topic, VALUES, config=IN_ORDER | {"batch.size": FETCH_BYTES}).errors
 
     def values(self, topic: str) -> list[bytes | None]:
         return [record.value for record in consume(self._bootstrap, topic, partition=0)]

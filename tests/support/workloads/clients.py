@@ -16,6 +16,8 @@ from tests.support.waiting import until
 # Any: the package's own names are not exported to type checkers.
 rdkafka: Any = importlib.import_module("confluent_kafka.admin")
 WAIT_S = 30.0
+# The leader of a new partition can reject the first batch, whose retry would otherwise follow the later batches.
+IN_ORDER = {"acks": "all", "enable.idempotence": True, "max.in.flight": 1}
 
 
 @dataclass(frozen=True)
