@@ -143,7 +143,7 @@ def forecast(admin: Admin, scope: Scope, ending: Collection[TopicPartition] = ()
     unread = dict[ConfigKey, Failure]()
     for key in scope.concerns(unread_keys):
         if key.kind == "topic" or int(key.name) in {*cluster.alive} - unresponsive:
-            unread[key] = Failure("it cannot be read")
+            unread[key] = Failure("it cannot be read, which needs the DescribeConfigs permission")
         elif int(key.name) in unresponsive:
             unread[key] = Unreachable("it does not respond")
         elif not (scope.may_be_dead or int(key.name) in removed):
