@@ -12,12 +12,13 @@ from tests.support.servers.nodes import SLOW_FENCING, Node
 from tests.support.waiting import SLOW_STEP_S, until
 
 STARTED_S = 60
-NOT_HERE = "settings"  # test files are under /tmp, which this check would report
+# These checks would report this machine: test files are under /tmp, and its disk may be nearly full.
+NOT_HERE = ("--skip", "settings", "--skip", "disks")
 
 
 def findings(bootstrap: str, *words: str) -> dict[str, Any]:
     """Run kcli doctor, and return its critical findings and warnings by check."""
-    result = kcli("doctor", *words, "--skip", NOT_HERE, "--output", "json", "--bootstrap-server", bootstrap)
+    result = kcli("doctor", *words, *NOT_HERE, "--output", "json", "--bootstrap-server", bootstrap)
     report = json.loads(result.stdout)
     by_check = {finding["check"]: finding for finding in report["findings"] if finding["severity"] != "note"}
     assert result.returncode == (2 if by_check else 1 if report["unknown"] else 0), result.stderr
