@@ -1,24 +1,29 @@
 """kcli doctor on real clusters with deliberate problems. `--kafka`: on Apache Kafka's."""
 
 import json
+import shutil
+import tempfile
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from kcli.doctor.plan.capacity import NEARLY_FULL
 from tests.support.servers.broker import kcli
 from tests.support.servers.cluster import Cluster
 from tests.support.servers.nodes import SLOW_FENCING, Node
 from tests.support.waiting import SLOW_STEP_S, until
 
 STARTED_S = 60
-# These checks would report this machine: test files are under /tmp, and its disk may be nearly full.
-NOT_HERE = ("--skip", "settings", "--skip", "disks")
+NOT_HERE = "settings"  # test files are under /tmp, which this check would report
 
 
 def findings(bootstrap: str, *words: str) -> dict[str, Any]:
     """Run kcli doctor, and return its critical findings and warnings by check."""
-    result = kcli("doctor", *words, *NOT_HERE, "--output", "json", "--bootstrap-server", bootstrap)
+    disk = shutil.disk_usage(tempfile.gettempdir())
+    if 1 - disk.free / disk.total >= NEARLY_FULL:  # the doctor would rightly report this machine's disk
+        words += ("--skip", "disks")
+    result = kcli("doctor", *words, "--skip", NOT_HERE, "--output", "json", "--bootstrap-server", bootstrap)
     report = json.loads(result.stdout)
     by_check = {finding["check"]: finding for finding in report["findings"] if finding["severity"] != "note"}
     assert result.returncode == (2 if by_check else 1 if report["unknown"] else 0), result.stderr
