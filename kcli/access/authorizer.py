@@ -33,6 +33,11 @@ def configs(admin: Admin) -> AuthorizerConfig:
     return permissions.authorizer_configs(values)
 
 
+def acls_of_topic(admin: Admin, topic: str) -> tuple[Acl, ...]:
+    """Return the literal, prefixed and wildcard ACLs that apply to a topic. Raises BrokerError."""
+    return admin.describe_acls(ResourcePattern("TOPIC", topic, "MATCH"))
+
+
 def ignored_ranges(admin: Admin, acls: Iterable[Acl]) -> list[str]:
     """Return the CIDR ranges in these ACLs that the brokers ignore because they are older than Kafka 4.4."""
     ranges = [host for host in dict.fromkeys(acl.entry.host for acl in acls) if is_range(host)]
