@@ -31,7 +31,7 @@ def demonstrate(shell: Shell) -> None:
         "kcli topics --create --topic first --partitions 4",
         "kcli topics --describe --topic first",
     )
-    show("They have short forms, too.", f"seq 1 {RECORDS} | kcli produce first", "kcli consume first --last 1 -v")
+    show("They have short forms, too.", f"seq 1 {RECORDS} | kcli produce first", "kcli consume first --last 1")
     show(
         "A broker is killed. The others take over, and have every record.",
         "kcli cluster kill 0",

@@ -92,7 +92,7 @@ PHRASES: Mapping[str, Mapping[str, str]] = {
 }
 NOUNS = {*PHRASES, *(name for name, command in COMMANDS.items() if command in PHRASES)}
 _ENTITIES = ("topic", "broker", "group", "user", "client")
-_TAIL = "consume {0} --last={1}"
+_TAIL = "consume {0} --newest={1}"
 # Line prefixes and their replacements, applied after the tables above. The first match is used. _ matches a name, which
 # becomes {0}, {1} and so on. No further name may follow, and after $ nothing at all.
 LINES = {
@@ -114,10 +114,11 @@ LINES = {
     },
     "groups reset _ _": "groups reset {0} --to={1}",
     "consume _ -f $": "consume {0} --follow",
-    **{f"consume _ {option} _ -f $": f"{_TAIL} --follow" for option in ("--last", "--tail")},
+    **{f"consume _ {option} _ -f $": "consume {0} --last={1} --follow" for option in ("--last", "--tail")},
+    **dict.fromkeys(("tail _ -n 0 -f", "tail _ -f -n 0"), "consume {0} --last=0 --follow"),
     **dict.fromkeys(("tail _ -n _ -f", "tail _ -f -n _"), f"{_TAIL} --follow"),
     **dict.fromkeys(("tail -f _", "tail _ -f"), "consume {0} --last=10 --follow"),
-    "tail -n _ _": "consume {1} --last={0}",
+    "tail -n _ _": "consume {1} --newest={0}",
     "tail _ -n _": _TAIL,
     "tail _": "consume {0} --last=10 --follow",
     "head -n _ _": "consume {1} --head={0}",

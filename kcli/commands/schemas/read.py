@@ -16,7 +16,7 @@ from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryError, Schema
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.records.registry.completed_subjects import subject_names
 from kcli.records.registry.references import referenced_schemas
-from kcli.records.registry.subjects import split
+from kcli.records.registry.subjects import of_topic, split
 from kcli.report import Report
 from kcli.system.blocking_calls import result_of
 from kcli_schemas import InvalidSchema, avro_review, avro_text, json_text
@@ -81,7 +81,7 @@ def show(
 ) -> Report:
     """Print a schema. Its version, ID and references go to standard error.
 
-    With --id, SUBJECT can be a schema context, which has its own IDs.
+    A topic's name stands for TOPIC-value. With --id, SUBJECT can be a schema context, which has its own IDs.
     """
     with_heading = presentation.is_text
     context = subject or ""
@@ -94,10 +94,19 @@ def show(
         return render.schema_of_id(number, schema, users, with_heading=with_heading)
     if subject is None or schema_id is not None:
         raise UsageError("Specify either a SUBJECT (optionally with --version) or an --id")
+    versions = arguments.active_versions(registry, subject)
+    if not versions and _is_topic(registry, subject):
+        subject = of_topic(subject, "value")
+        versions = arguments.active_versions(registry, subject)
     with explaining(registry, subject):
         shown = registry.version(subject, version or LATEST, deleted=isinstance(version, int))
-    versions = arguments.active_versions(registry, subject)
     return render.version(shown, versions, registry.compatibility(subject), with_heading=with_heading)
+
+
+def _is_topic(registry: Readable, name: str) -> bool:
+    """Return whether a name is no subject, not even a deleted one, but that of a topic whose values have a subject."""
+    subjects = registry.subjects(deleted=True)
+    return name not in subjects and of_topic(name, "value") in subjects
 
 
 @click.command(

@@ -32,13 +32,11 @@ def create_formatter(
     presentation: Presentation,
     *,
     starts_at_time: bool = False,
-    is_search: bool = False,
 ) -> DecodingFormatter:
     """The formatter that the options select. Raises UsageError, ConfigurationError.
 
     topic           the topic that is read, if there is only one; schema subjects may be named after it
     starts_at_time  whether the user specified a time as --offset
-    is_search       whether the records are filtered
     """
     texts = _properties(printing)
     named = printing.formats._replace(value_schema=printing.schema or printing.formats.value_schema)
@@ -50,7 +48,7 @@ def create_formatter(
         notation = Notation.CONFLUENT_PROTO_NAMES if plan.is_true(texts.get(PROTO_NAMES, "")) else Notation.CONFLUENT
     has_own_layout = bool(texts) or printing.format is not None or printing.formatter != render.DEFAULT
     formatter: render.Formatter
-    if presentation.is_terminal_view and (printing.verbose or is_search) and not has_own_layout:
+    if presentation.is_terminal_view and not has_own_layout:
         from kcli.records.render.record_view import RecordView  # scripts never need it
 
         formatter = RecordView(terminal_columns() or USUAL_COLUMNS, shows_topic=topic is None)

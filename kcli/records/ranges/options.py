@@ -40,7 +40,12 @@ filters = options.together(
         "If repeated, all must match.",
     ),
     click.option("--ignore-case", is_flag=True, help="Make --grep case-insensitive."),
-    click.option("--header", metavar="NAME=VALUE", multiple=True, help="Only records with this header; repeatable."),
+    click.option(
+        "--header",
+        metavar="NAME=VALUE",
+        multiple=True,
+        help="Only records with this header; repeatable. Write binary data as a terminal shows it: 'id=\\x00\\x12g'.",
+    ),
 )
 limit_rate = click.option(
     "--limit-rate", type=RATE_TEXT, help="Limit throughput to this many bytes per second, such as 20MB."

@@ -1,4 +1,4 @@
-"""The view of records on a terminal, for searches and --verbose: where each record is, and below that its value.
+"""The view of records on a terminal: where each record is, and below that its value.
 
 Parts that a record does not have are left out:
 
@@ -9,7 +9,7 @@ Parts that a record does not have are left out:
 from collections.abc import Iterable, Iterator, Sequence
 
 from kcli.records.render.console import Formatter, Record
-from kcli.report import printable
+from kcli.report import printable, printable_bytes
 from kcli.text.format_timestamps import format_utc
 
 GAP = "  "
@@ -40,13 +40,9 @@ class RecordView(Formatter):
         if record.timestamp >= 0:
             yield format_utc(record.timestamp)
         if record.key is not None:
-            yield f"key {_one_line(record.key) or '(empty)'}"
+            yield f"key {printable_bytes(record.key) or '(empty)'}"
         for name, value in record.headers:
-            yield f"header {printable(name)}" + ("" if value is None else f"={_one_line(value)}")
-
-
-def _one_line(content: bytes) -> str:
-    return printable(content.decode(errors="backslashreplace"))
+            yield f"header {printable(name)}" + ("" if value is None else f"={printable_bytes(value)}")
 
 
 def _fill_lines(fields: Iterable[str], columns: int) -> list[str]:

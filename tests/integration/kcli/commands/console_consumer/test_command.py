@@ -60,6 +60,9 @@ def test_start_and_end_options_select_the_offset_range(kcli: Kcli, options: str,
     assert (err, code) == (f"Processed a total of {len(expected)} messages\n", 0)
 
 
+FIRST_RECORD = "partition 0  offset 0  1970-01-01T00:00:01.000Z"
+
+
 def test_numeric_time_in_1970_is_read_as_milliseconds_with_a_warning(kcli: Kcli) -> None:
     fill(kcli.cluster, *numbers(20))
     out, err, code = kcli.consume("--since 1012 --until 1015")
@@ -372,13 +375,13 @@ def test_reading_without_a_broker_fails(kcli: Kcli, command: str) -> None:
 
 def test_control_characters_are_escaped_on_a_terminal_but_not_in_a_pipe(kcli: Kcli) -> None:
     fill(kcli.cluster, (None, b"\x1b[2J\xff\tgr\xc3\xbcn\rover"))
-    assert kcli.on_terminal("consume t -e") == ([r"\x1b[2J\xff" + "\tgrün" + r"\rover"], 0)
+    assert kcli.on_terminal("consume t -e") == ([FIRST_RECORD, r"  \x1b[2J\xff" + "\tgrün" + r"\rover"], 0)
     assert kcli("consume t -e")[0] == b"\x1b[2J\xff\tgr\xc3\xbcn\rover\n"
 
 
 def test_characters_that_reorder_text_are_escaped_on_a_terminal_also_in_json(kcli: Kcli) -> None:
     fill(kcli.cluster, (None, "a\u202eb\x9b".encode()))
-    assert kcli.on_terminal("consume t -e") == ([r"a\u202eb\x9b"], 0)
+    assert kcli.on_terminal("consume t -e") == ([FIRST_RECORD, r"  a\u202eb\x9b"], 0)
     assert kcli.on_terminal("consume t -e --json")[0][0].endswith(r'"value":"a\u202eb\u009b"}')
 
 
@@ -455,13 +458,18 @@ def test_a_range_or_filter_ignores_the_group_of_a_properties_file(kcli: Kcli, tm
 
 @pytest.mark.parametrize(
     ("option", "piped"),
-    [("-v", b"CreateTime:1000\tPartition:0\tOffset:0\tNO_HEADERS\tann\thello\n"), ("--grep ell", b"hello\n")],
+    [("-v", b"CreateTime:1000\tPartition:0\tOffset:0\tNO_HEADERS\tann\thello\n"), ("", b"hello\n")],
 )
 def test_only_a_terminal_gets_the_record_view(kcli: Kcli, option: str, piped: bytes) -> None:
     fill(kcli.cluster, (b"ann", b"hello"))
     lines, _ = kcli.on_terminal(f"consume t -e {option}")
     assert lines[:2] == ["partition 0  offset 0  1970-01-01T00:00:01.000Z  key ann", "  hello"]
     assert kcli(f"consume t -e {option}")[0] == piped
+
+
+def test_kafkas_syntax_prints_only_values_on_a_terminal(kcli: Kcli) -> None:
+    fill(kcli.cluster, (b"ann", b"hello"))
+    assert kcli.on_terminal("console-consumer --topic t --from-beginning --max-messages 1")[0][0] == "hello"
 
 
 def test_format_is_json_or_a_template(kcli: Kcli) -> None:

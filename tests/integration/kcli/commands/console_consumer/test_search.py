@@ -200,6 +200,7 @@ def test_a_search_without_a_start_says_once_that_it_reads_only_new_records(kcli,
     fill(kcli.cluster, (b"a", b"old"), topic="two")
     out, err, code = kcli(f"consume two {options} --timeout-ms 100")
     assert (out, err.splitlines().count(ONLY_NEW), code) == (b"", 1, 0)
+    assert ("For the key's latest value: --newest 1" in err) == options.startswith("--key a")
 
 
 @pytest.mark.parametrize(

@@ -69,7 +69,12 @@ def test_registered_schemas_can_be_shown_and_listed(schemas):
     table = [line.split() for line in schemas("list orders")[0].splitlines()]
     assert table == [[*render.HEADINGS], ["orders-value", "AVRO", "2", str(subject["id"]), "BACKWARD"]]
     assert schemas("list orders --names") == ("orders-value\n", "", 0)
-    assert schemas("show orders") == ("", "There is no subject orders at URL\nDid you mean orders-value?\n", 1)
+    assert schemas("show orders") == schemas("show orders-value")
+    assert schemas("show orders-valu") == (
+        "",
+        "There is no subject orders-valu at URL\nDid you mean orders-value?\n",
+        1,
+    )
     missing = "orders-value: Version 5 not found.\nIncluding deleted versions, it has versions 1-2.\n"
     assert schemas("show orders-value --version 5") == ("", missing, 1)
 

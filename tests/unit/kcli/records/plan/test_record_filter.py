@@ -6,6 +6,7 @@ import pytest
 
 from kcli.errors import ConfigurationError
 from kcli.records.plan.record_filter import RecordFilter, record_filter
+from kcli.records.render.record_view import RecordView
 from kcli_protocol.records.batch import Record
 from kcli_protocol.records.body import record as encoded
 
@@ -49,6 +50,23 @@ def test_headers_are_compared_with_name_and_value() -> None:
     assert chosen.selects(Record(0, 0, None, None, (("try", b"a=b"), ("source", b"web"))))
     assert not chosen.selects(Record(0, 0, None, None, (("source", b"web"), ("source", b"app"))))
     assert record_filter(texts=["sour"]).selects(Record(0, 0, None, None, (("source", None),)))
+
+
+@pytest.mark.parametrize(
+    ("value", "typed"),
+    [
+        ((4711).to_bytes(8), r"\x00\x00\x00\x00\x00\x00\x12g"),
+        (b"\xff\n\\\x00", r"\xff\n\\x00"),
+        (rb"C:\temp", r"C:\temp"),
+    ],
+)
+def test_a_binary_header_is_found_as_a_terminal_shows_it(value: bytes, typed: str) -> None:
+    record = Record(0, 0, None, None, (("id", value),))
+    assert f"header id={typed}\n".encode() in RecordView(100, shows_topic=False).records("t", 0, False, [record])
+    chosen = record_filter(headers=[f"id={typed}"])
+    assert chosen.selects(record)
+    assert chosen.positions(encoded(0, 0, None, None, record.headers)) is None
+    assert not chosen.selects(Record(0, 0, None, None, (("id", value + b"\x00"), ("other", value), ("id", None))))
 
 
 def test_grep_filter_searches_raw_batch_bytes_without_decoding_the_records() -> None:
