@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from kcli.client.consumer import old_messages
-from kcli.client.consumer.old_messages import OldMessage, UnreadableMessage
+from kcli.client.pipeline import old_messages
+from kcli.client.pipeline.old_messages import OldMessage, UnreadableMessage
 from kcli.logs.checked_records import DumpedRecord, decompress_with_kafka_errors
 from kcli.logs.corruption import UnreadableBatch
 

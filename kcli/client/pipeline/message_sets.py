@@ -7,9 +7,9 @@ from collections.abc import Iterable
 from itertools import groupby
 from typing import NamedTuple
 
-from kcli.client.consumer import old_messages
-from kcli.client.consumer.old_messages import OldMessage, UnreadableMessage
+from kcli.client.pipeline import old_messages
 from kcli.client.pipeline.decoding import MAGIC_AT, Corrupt, decompress_records
+from kcli.client.pipeline.old_messages import OldMessage, UnreadableMessage
 from kcli_protocol.records import build
 from kcli_protocol.records.batch import APPEND_TIME, MAGIC, Header
 from kcli_protocol.records.record_kernel import NO_HEADERS, put_record, record_content

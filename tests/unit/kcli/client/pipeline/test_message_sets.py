@@ -4,8 +4,7 @@ import struct
 
 import pytest
 
-from kcli.client.consumer import message_sets
-from kcli.client.pipeline import decoding
+from kcli.client.pipeline import decoding, message_sets
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, OldMessageFormat
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli_protocol.records.batch import APPEND_TIME, Record
