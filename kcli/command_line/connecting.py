@@ -52,7 +52,7 @@ def together(*declared: Decorator) -> Decorator:
 
 
 def config_names(kind: str) -> Callable[[click.Context, click.Parameter, str], list[str]]:
-    """Return a shell completer for config names of a kind: "topic", "entity", "client", "reader" or "formatter"."""
+    """Return a completer for config names of a kind: "topic", "broker", "entity", "client", "reader" or "formatter"."""
 
     def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:
         # Only a shell's completion needs this.

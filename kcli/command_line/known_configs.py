@@ -33,6 +33,7 @@ def _entity_configs(ctx: click.Context) -> Iterable[str]:
 
 KINDS: Mapping[str, Callable[[click.Context], Iterable[str]]] = {
     "topic": lambda ctx: server_files.topic_configs(),
+    "broker": lambda ctx: server_files.broker_configs(),
     "entity": _entity_configs,
     "client": lambda ctx: known_configs.PRODUCERS | known_configs.CONSUMERS,
     "reader": lambda ctx: PROPERTIES,

@@ -64,6 +64,16 @@ def is_plain_config(name: str, *, of_listener: bool = True) -> bool:
     return bool(types) and Type.PASSWORD not in types
 
 
+def is_numeric_config(name: str) -> bool:
+    """Whether a topic config or a broker config has a number as its value."""
+    from kcli_server.model.configs.broker import BROKER
+    from kcli_server.model.configs.definition import Type
+    from kcli_server.model.configs.topic import TOPIC
+
+    numbers = (Type.SHORT, Type.INT, Type.LONG, Type.DOUBLE)
+    return any(table[name].type in numbers for table in (TOPIC, BROKER) if name in table)
+
+
 def without_units_in_pairs(pairs: Iterable[str]) -> tuple[str, ...]:
     """Convert values with units to plain numbers in NAME=VALUE strings, such as log.retention.ms=7d."""
     parts = (pair.partition("=") for pair in pairs)
