@@ -55,13 +55,15 @@ def list_groups(kafka: Routing, missing: dict[FailedItem, BrokerError] | None = 
             for group in response.groups
         ]
 
-    groups_by_id = {
-        group.id: group for groups in kafka.at_all_brokers(send, GROUP, missing).values() for group in groups
-    }
+    listed = kafka.at_all_brokers(send, GROUP, missing)
+    kafka.remember_coordinators(GROUP, {group.id: broker for broker, groups in listed.items() for group in groups})
+    groups_by_id = {group.id: group for groups in listed.values() for group in groups}
     return tuple(groups_by_id[name] for name in sorted(groups_by_id))
 
 
-def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Group | BrokerError]:
+def describe_groups(
+    kafka: Routing, groups: Collection[str], *, classic: Collection[str] = ()
+) -> Mapping[str, Group | BrokerError]:
     from kcli_protocol.messages.consumer_group_describe import (
         ConsumerGroupDescribeRequest,
         ConsumerGroupDescribeResponse,
@@ -71,7 +73,8 @@ def describe_groups(kafka: Routing, groups: Collection[str]) -> Mapping[str, Gro
     def send(broker: int, group_ids: list[str]) -> dict[str, Group | BrokerError]:
         coordinator = Broker(broker, *kafka.address_of(broker))
         groups_by_id: dict[str, Group | BrokerError] = {}
-        if kafka.version_at(broker, "ConsumerGroupDescribe") >= 0:
+        are_classic = all(group_id in classic for group_id in group_ids)
+        if not are_classic and kafka.version_at(broker, "ConsumerGroupDescribe") >= 0:
             new_response: ConsumerGroupDescribeResponse = kafka.request_from(
                 broker, ConsumerGroupDescribeRequest(group_ids)
             )
