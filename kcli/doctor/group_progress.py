@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
-from kcli.client.model.groups import CommittedOffset, FailedItem
+from kcli.client.model.groups import CommittedOffset, FailedItem, Group
 from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
 from kcli.doctor.plan.consumer_groups import CONSOLE_CONSUMER, OLD_MS
 from kcli.errors import BrokerError
@@ -52,11 +52,13 @@ def group_progress(admin: Admin, snapshot: Snapshot, failed: Failed) -> tuple[Gr
         )
         for name, offsets in sorted(committed.items())
     )
-    stuck = stuck_partitions(admin, _offsets_over_time(progress, snapshot), ends, snapshot.now_ms)
+    stuck = stuck_partitions(admin, _offsets_over_time(progress, groups, snapshot), ends, snapshot.now_ms)
     return tuple(group._replace(stuck=stuck.get(group.group, ())) for group in progress)
 
 
-def _offsets_over_time(groups: Iterable[GroupProgress], snapshot: Snapshot) -> list[GroupOffsets]:
+def _offsets_over_time(
+    groups: Iterable[GroupProgress], described: Mapping[str, Group], snapshot: Snapshot
+) -> list[GroupOffsets]:
     """Return each group's committed offsets, both now and in the previous snapshot of the cluster.
 
     Console consumer groups without members are skipped.
@@ -65,7 +67,9 @@ def _offsets_over_time(groups: Iterable[GroupProgress], snapshot: Snapshot) -> l
     earlier = {group.group: group.committed for group in previous.groups or ()}
     watched_ms = snapshot.seen_ms - previous.seen_ms
     return [
-        GroupOffsets(group.group, group.members, group.committed, earlier.get(group.group, {}), watched_ms)
+        GroupOffsets(
+            group.group, described[group.group].members, group.committed, earlier.get(group.group, {}), watched_ms
+        )
         for group in groups
         if group.members or not CONSOLE_CONSUMER.fullmatch(group.group)
     ]

@@ -3,35 +3,19 @@
 from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition, item_errors
-from kcli.client.model.groups import (
-    SHARE_TYPE,
-    STREAMS_TYPE,
-    Commit,
-    CommittedOffset,
-    Group,
-    GroupListing,
-    GroupMember,
-    ShareStart,
-)
-from kcli.client.model.offsets import LogPosition
-from kcli.client.model.results import broker_errors, successes
-from kcli.client.model.streams import StreamsGroup
-from kcli.errors import BrokerError
-from kcli.groups import lookup
-from kcli.groups.lost_records import first_lost_offsets
+from kcli.client.model import item_errors
+from kcli.client.model.groups import GroupListing
+from kcli.groups import lookup, positions
 from kcli.groups.options import DescribeRequest
 from kcli.groups.render import overview as render
-from kcli.groups.render.overview import GroupOverview, PartitionRow
+from kcli.groups.render.overview import GroupOverview
 from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
-from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 OFFSETS = "offsets"
 MEMBERS = "members"
 STATE = "state"
-GroupOffsets = Mapping[TopicPartition, CommittedOffset | ShareStart | BrokerError | None]
 
 
 def is_shown(request: DescribeRequest, presentation: Presentation) -> bool:
@@ -53,8 +37,12 @@ def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.F
     view    OFFSETS, MEMBERS or STATE: what follows the summary of each group
     failed  the errors collected so far
     """
-    groups = lookup.require_any(admin, _describe_groups(admin, types), failed)
-    rows = _partition_rows(admin, groups, failed) if view == OFFSETS else {}
+    groups = lookup.require_any(admin, positions.describe_groups(admin, types), failed)
+    rows = {}
+    if view == OFFSETS:
+        members = {name: group.members for name, group in groups.items()}
+        offsets = positions.read_offsets(admin, groups.values(), failed)
+        rows = positions.read_partition_rows(admin, members, offsets, failed)
     overviews = [GroupOverview(group, rows.get(name)) for name, group in groups.items() if name not in failed]
     text = render.descriptions(overviews, with_members=view == MEMBERS) if overviews or failed else render.NO_GROUPS
     data = {"groups": [*map(render.overview_data, overviews)], "failed": item_errors.errors_data(failed)}
@@ -67,110 +55,3 @@ def types_of_groups(listed: Sequence[GroupListing], names: Sequence[str]) -> dic
     """Return the type of each group in `names`. An unlisted group gets "", and is treated as a consumer group."""
     types = {group.id: group.type for group in listed}
     return {name: types.get(name, "") for name in sorted({*names})}
-
-
-def _describe_groups(admin: Admin, types: Mapping[str, str]) -> dict[str, Group | BrokerError]:
-    share, streams = ([name for name in types if types[name] == kind] for kind in (SHARE_TYPE, STREAMS_TYPE))
-    consumer = [name for name in types if types[name] not in (SHARE_TYPE, STREAMS_TYPE)]
-    groups = {
-        **(admin.describe_groups(consumer) if consumer else {}),
-        **(admin.describe_share_groups(share) if share else {}),
-    }
-    for name, group in (admin.describe_streams_groups(streams) if streams else {}).items():
-        groups[name] = group if isinstance(group, BrokerError) else _as_group(group)
-    return {name: groups[name] for name in types}
-
-
-def _as_group(group: StreamsGroup) -> Group:
-    """Convert a streams group to a generic Group, deriving each member's partitions from its active tasks."""
-    members = tuple(
-        GroupMember(member.id, None, member.client_id, member.host, group.partitions(member))
-        for member in group.members
-    )
-    return Group(
-        id=group.id,
-        type=STREAMS_TYPE,
-        state=group.state,
-        assignor=group.assignor or "",
-        members=members,
-        coordinator=group.coordinator,
-    )
-
-
-def _partition_rows(admin: Admin, groups: Mapping[str, Group], failed: lookup.Failed) -> dict[str, list[PartitionRow]]:
-    shares = [name for name, group in groups.items() if group.type == SHARE_TYPE]
-    others = [name for name, group in groups.items() if group.type != SHARE_TYPE]
-    results: dict[str, GroupOffsets | BrokerError] = {
-        **(admin.list_share_group_offsets(shares) if shares else {}),
-        **(admin.list_group_offsets(others) if others else {}),
-    }
-    failed.update(broker_errors(results).items())
-    offsets = successes(results)
-    assigned = {partition for name in offsets for member in groups[name].members for partition in member.assignment}
-    positions = lookup.list_positions(admin, sorted(assigned.union(*offsets.values())), LATEST, failed)
-    ends = {partition: position.offset for partition, position in positions.items()}
-    commits = [
-        (partition, offset)
-        for group_offsets in offsets.values()
-        for partition, offset in group_offsets.items()
-        if isinstance(offset, CommittedOffset)
-    ]
-    lost = first_lost_offsets(admin, commits, positions, failed)
-    lagging = {partition for partition, commit in commits if commit.offset < ends.get(partition, 0)}
-    starts = lookup.list_positions(admin, sorted(lagging), EARLIEST, failed)
-    return {name: _rows_of_group(groups[name], offsets[name], starts, ends, lost, failed) for name in offsets}
-
-
-def _rows_of_group(
-    group: Group,
-    group_offsets: GroupOffsets,
-    starts: Mapping[TopicPartition, LogPosition],
-    ends: Mapping[TopicPartition, int],
-    lost: Mapping[Commit, int],
-    failed: lookup.Failed,
-) -> list[PartitionRow]:
-    """Return a row for each partition that is assigned to a group member, or for which the group has an offset."""
-    failed.update({partition: offset for partition, offset in group_offsets.items() if isinstance(offset, BrokerError)})
-    offsets: dict[TopicPartition, CommittedOffset | ShareStart] = {
-        partition: offset
-        for partition, offset in group_offsets.items()
-        if offset is not None and not isinstance(offset, BrokerError)
-    }
-    members: dict[TopicPartition, list[GroupMember]] = {partition: [] for partition in group_offsets}
-    for member in group.members:
-        for partition in member.assignment:
-            members.setdefault(partition, []).append(member)
-    lost_offsets = {
-        partition: lost.get((partition, offset))
-        for partition, offset in offsets.items()
-        if isinstance(offset, CommittedOffset)
-    }
-    missed = {
-        partition: max(0, starts[partition].offset - offset.offset)
-        for partition, offset in offsets.items()
-        if isinstance(offset, CommittedOffset) and partition in starts
-    }
-    return [
-        PartitionRow(
-            partition,
-            offset=offsets[partition].offset if partition in offsets else None,
-            end=ends.get(partition),
-            lag=_lag(offsets.get(partition), ends.get(partition)),
-            members=members[partition],
-            has_leader=partition not in failed or failed[partition].code != ErrorCode.LEADER_NOT_AVAILABLE,
-            first_lost_offset=lost_offsets.get(partition),
-            missed=missed.get(partition, 0),
-        )
-        for partition in sorted(members)
-    ]
-
-
-def _lag(position: CommittedOffset | ShareStart | None, end: int | None) -> int | None:
-    """Return a group's lag in a partition, or None if it is unknown.
-
-    For a share group, the broker's reported lag is used, since records after the start offset may already be
-    acknowledged.
-    """
-    if isinstance(position, ShareStart):
-        return position.lag
-    return None if position is None or end is None else end - position.offset

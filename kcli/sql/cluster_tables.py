@@ -8,7 +8,7 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.errors import BrokerError
 from kcli.groups import lag
-from kcli.groups.lag import Failed
+from kcli.groups.lookup import Failed, list_offsets
 from kcli.groups.render.lag import replaced_records, unreadable_topics
 from kcli.printing import print_message
 from kcli.topics import factors
@@ -47,7 +47,7 @@ def _partitions(admin: Admin, failed: Failed) -> Rows:
         TopicPartition(topic.name, part.id): part for topic in admin.describe_topics() for part in topic.partitions
     }
     online = [tp for tp, partition in partitions.items() if partition.leader is not None]
-    starts, ends = (lag.offsets_at(admin, online, place, failed) for place in (EARLIEST, LATEST))
+    starts, ends = (list_offsets(admin, online, place, failed) for place in (EARLIEST, LATEST))
     for tp, partition in partitions.items():
         yield *tp, partition.leader, partition.replicas, partition.isr, starts.get(tp), ends.get(tp)
 

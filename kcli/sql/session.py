@@ -11,7 +11,7 @@ from kcli.client.connection import Connection
 from kcli.client.model import item_errors
 from kcli.clock import wall_clock_ms
 from kcli.errors import Failure
-from kcli.groups.lag import Failed
+from kcli.groups.lookup import Failed
 from kcli.printing import print_message
 from kcli.sql import database, json_order, plan, results, statements
 from kcli.sql.cluster_tables import TABLES

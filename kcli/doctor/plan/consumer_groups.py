@@ -108,7 +108,8 @@ def _diverged_logs(group: GroupProgress) -> Finding:
 
 
 def _stuck_partitions(group: GroupProgress) -> list[StuckPartition]:
-    return [stuck for stuck in group.stuck if not stuck.is_only_stopped][: stuck_text.MAX_SHOWN]
+    partitions = [stuck for stuck in group.stuck if not stuck.is_only_stopped]
+    return stuck_text.once_for_each_member(partitions)[: stuck_text.MAX_SHOWN]
 
 
 def _stuck_group(group: GroupProgress, snapshot: Snapshot) -> Iterator[Finding]:
@@ -139,7 +140,11 @@ def _stuck_partition(stuck: StuckPartition) -> Finding:
     is_odd = stuck.is_certain and stuck.difference is not None
     is_alarm = is_odd or (place.members > 0 and place.is_proven and not stuck.is_blocked)
     severity = CRITICAL if is_odd and place.members else WARNING if is_alarm or stuck.is_blocked else NOTE
-    message = stuck_text.message(stuck, "{group}", "{partition}", "{lag}")
+    if stuck.stuck_member:
+        facts["member"] = Name(stuck_text.member_name(stuck.stuck_member))
+        message = stuck_text.member_message(stuck, "{group}", "{member}")
+    else:
+        message = stuck_text.message(stuck, "{group}", "{partition}", "{lag}")
     return Finding("groups", severity, message, facts, *stuck_text.remedy(stuck), is_tentative=not is_alarm)
 
 

@@ -1,7 +1,7 @@
 """Consumer groups: parse the options that select groups and partitions, and compute their progress."""
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import (
@@ -12,6 +12,7 @@ from kcli.client.model.groups import (
     FailedItem,
     Group,
     GroupListing,
+    GroupMember,
     PartitionProgress,
 )
 from kcli.errors import BrokerError, UsageError
@@ -123,8 +124,7 @@ def partition_progress(
         for member in sorted(group.members, key=lambda member: (-len(member.assignment), member.id))
         for partition in sorted(member.assignment)
     ]
-    assigned_partitions = {partition for partition, _ in assigned}
-    unassigned = [(partition, None) for partition in sorted(committed) if partition not in assigned_partitions]
+    unassigned = [(partition, None) for partition in sorted(committed.keys() - assigned_partitions(group.members))]
     return tuple(
         PartitionProgress(*partition, committed.get(partition), ends.get(partition), member)
         for partition, member in (*assigned, *unassigned)
@@ -133,4 +133,31 @@ def partition_progress(
 
 def known_partitions(group: Group, committed: Mapping[TopicPartition, CommittedOffset]) -> set[TopicPartition]:
     """The partitions that are assigned to members, or have a committed offset."""
-    return {partition for member in group.members for partition in member.assignment} | set(committed)
+    return assigned_partitions(group.members).union(committed)
+
+
+def assigned_partitions(members: Iterable[GroupMember]) -> set[TopicPartition]:
+    return {partition for member in members for partition in member.assignment}
+
+
+def left_out_partitions(
+    members: Iterable[GroupMember],
+    committed: Collection[TopicPartition],
+    existing: Mapping[str, Sequence[TopicPartition]],
+) -> list[TopicPartition]:
+    """Return the partitions without an offset in the topics of a stopped or rebalancing group.
+
+    Its consumers will get them too: librdkafka commits no offset where it has not read a record. For a running group,
+    the assignment shows what it consumes.
+    """
+    if any(member.assignment for member in members):
+        return []
+    topics = by_topic(committed)
+    return [partition for topic in topics for partition in existing.get(topic, ()) if partition not in committed]
+
+
+def by_topic(partitions: Iterable[TopicPartition]) -> dict[str, list[TopicPartition]]:
+    topics: dict[str, list[TopicPartition]] = {}
+    for partition in partitions:
+        topics.setdefault(partition.topic, []).append(partition)
+    return topics

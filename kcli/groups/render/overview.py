@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CONSUMER_PROTOCOL, SHARE_TYPE, Group, GroupListing, GroupMember
+from kcli.groups.plan.positions import PartitionRow, total_lag
 from kcli.report import printable
 from kcli.text.tables import is_on_terminal, labelled_lines, table_lines, table_text
 from kcli.text.units import count_of
@@ -17,25 +18,6 @@ DIVERGED = "log diverged"
 DELETED = "already deleted"
 ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END, DIVERGED, DELETED)
 MISSING = "-"
-
-
-class PartitionRow(NamedTuple):
-    """A group's position in a partition. A field is None if it is unknown, or there is no offset yet.
-
-    offset             the committed offset, or a share group's start offset
-    members            the members to which the partition is assigned; a share group may have several
-    first_lost_offset  where the log has lost records before `offset`, according to the committed leader epoch
-    missed             the offsets in `lag` whose records were deleted
-    """
-
-    topic_partition: TopicPartition
-    offset: int | None
-    end: int | None
-    lag: int | None
-    members: Sequence[GroupMember]
-    has_leader: bool
-    first_lost_offset: int | None
-    missed: int
 
 
 class GroupOverview(NamedTuple):
@@ -109,9 +91,9 @@ def _type_and_protocol(group: GroupListing) -> str:
 def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[str]:
     facts = [group.state, count_of(len(group.members), "member") if group.members else "no members"]
     rows = partitions or ()
-    if lags := [row.lag for row in rows if row.lag is not None and row.lag >= 0]:
-        is_complete = len(lags) == len(rows) and all(row.first_lost_offset is None for row in rows)
-        facts.append(f"lag {sum(lags)}" if is_complete else f"lag at least {sum(lags)}")
+    lag, is_complete = total_lag(rows)
+    if lag is not None:
+        facts.append(f"lag {lag}" if is_complete else f"lag at least {lag}")
     if missed := sum(row.missed for row in rows):
         facts.append(f"of which {missed} {DELETED}")
     details = [f"Type {group.type}", f"coordinator {group.coordinator.id}"]
@@ -127,7 +109,7 @@ def _partition_table(group: Group, partitions: Sequence[PartitionRow]) -> list[s
         for row in partitions
     ]
     optional_columns = {
-        "CLIENT": [", ".join(map(_client, row.members)) for row in partitions],
+        "CLIENT": [", ".join(member.client for member in row.members) for row in partitions],
         "STATUS": [_status(group, row) for row in partitions],
     }
     for heading, cells in optional_columns.items():
@@ -152,19 +134,10 @@ def _status(group: Group, row: PartitionRow) -> str:
 
 def _member_table(members: Iterable[GroupMember]) -> list[str]:
     rows = [
-        (_client(member), _host(member), _assignment(member.assignment), member.id)
+        (member.client, member.address, _assignment(member.assignment), member.id)
         for member in sorted(members, key=lambda member: (member.client_id, member.id))
     ]
     return table_lines(("CLIENT", "HOST", "PARTITIONS", "MEMBER-ID"), rows, optional=[3])
-
-
-def _client(member: GroupMember) -> str:
-    return member.instance_id or member.client_id or member.id
-
-
-def _host(member: GroupMember) -> str:
-    """Return a member's host without the leading slash that Java prints (/10.0.0.7)."""
-    return member.host.removeprefix("/")
 
 
 def _assignment(partitions: Iterable[TopicPartition]) -> str:

@@ -2,11 +2,12 @@
 
 from collections.abc import Callable, Sequence
 
+from kcli.client.model.groups import GroupMember
 from kcli.command_line.advice_lines import advice_line
 from kcli.groups.plan.stuck import MISSING, NO_SCHEMA, NOT_JSON, SIZE, STILL_MS, Difference, StuckPartition
 from kcli.report import printable
 from kcli.text.shell_commands import line
-from kcli.text.units import count_of, format_size
+from kcli.text.units import count_of, format_duration, format_size
 from kcli.text.wrapping import wrap_command, wrap_sentence
 
 Words = tuple[str, ...]
@@ -28,6 +29,31 @@ def message(stuck: StuckPartition, group: str, partition: str, lag: str) -> str:
     if place.ahead and place.members:
         text += f", while it has made progress in {count_of(place.ahead, 'other partition')}"
     return f"{text}." if stuck.is_only_stopped else f"{text}. {_cause(stuck)}"
+
+
+def member_message(stuck: StuckPartition, group: str, member: str) -> str:
+    """Describe the member that is stalled in all its partitions. `group` and `member` are formatted for display."""
+    place = stuck.place
+    assert place.member is not None
+    subject = f"Member {member} of group {group}"
+    partitions = count_of(len(place.member.assignment), "partition")
+    if place.is_proven:
+        duration = format_duration(place.watched_ms / 1000)
+        return f"{subject} has committed nothing in any of its {partitions} for {duration}."
+    others = count_of(place.ahead, "other partition")
+    return f"{subject} may be stuck in all of its {partitions}, while the group has made progress in {others}."
+
+
+def member_name(member: GroupMember) -> str:
+    return f"{member.client} at {member.address}"
+
+
+def once_for_each_member(partitions: Sequence[StuckPartition]) -> list[StuckPartition]:
+    """Leave out all but the first of the partitions that are stuck because of the same member."""
+    causes: dict[object, StuckPartition] = {}
+    for stuck in partitions:
+        causes.setdefault(stuck.stuck_member.id if stuck.stuck_member else stuck.place.partition, stuck)
+    return [*causes.values()]
 
 
 def _cause(stuck: StuckPartition) -> str:
@@ -68,6 +94,8 @@ def remedy(stuck: StuckPartition) -> tuple[str, tuple[Words, ...]]:
         return "To confirm, watch it for longer:", (
             ("lag", "--group", place.group, "--interval", f"{STILL_MS // 1000}"),
         )
+    if stuck.stuck_member:
+        return "Check that process. To see its partitions:", (("groups", "describe", "--group", place.group),)
     offset = stuck.record.offset if stuck.record else place.offset
     show = ("console-consumer", *partition, "--offset", str(offset), "--max-messages", "1")
     if stuck.difference and stuck.difference.is_lasting:
@@ -101,7 +129,8 @@ def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], c
     Lines are wrapped to `columns`, unless it is None.
     """
     lines: list[str] = []
-    for stuck in partitions[:MAX_SHOWN]:
+    shown = once_for_each_member(partitions)[:MAX_SHOWN]
+    for stuck in shown:
         advice, commands = remedy(stuck)
         lines += ["", *wrap_sentence(_named_message(stuck), columns), *wrap_sentence(advice, columns)]
         lines += (
@@ -109,7 +138,8 @@ def text(partitions: Sequence[StuckPartition], cluster_options: Sequence[str], c
             for words in commands
             for wrapped in wrap_command(advice_line(words, cluster_options), columns, "  ")
         )
-    if omitted := len(partitions[MAX_SHOWN:]):
+    shown_members = {stuck.stuck_member for stuck in shown} - {None}
+    if omitted := sum(stuck not in shown and stuck.stuck_member not in shown_members for stuck in partitions):
         lines += ["", f"--output json lists {count_of(omitted, 'more stuck partition')}."]
     return "\n".join(lines)
 
@@ -128,10 +158,15 @@ def data(
         "recordOffset": stuck.record.offset if stuck.record else None,
         "isCertain": stuck.is_certain,
         "cause": cause_name(stuck),
+        **({"member": _member_data(stuck.stuck_member)} if stuck.stuck_member else {}),
         "message": _named_message(stuck, format_count),
         "advice": advice,
         "lines": [line(words, cluster_options) for words in commands],
     }
+
+
+def _member_data(member: GroupMember) -> dict[str, object]:
+    return {"memberId": member.id, "clientId": member.client_id, "host": member.host}
 
 
 def cause_name(stuck: StuckPartition) -> str:
@@ -143,4 +178,7 @@ def cause_name(stuck: StuckPartition) -> str:
 
 def _named_message(stuck: StuckPartition, format_count: Callable[[int], str] = str) -> str:
     place = stuck.place
-    return message(stuck, f"'{printable(place.group)}'", str(place.partition), format_count(place.lag))
+    group = f"'{printable(place.group)}'"
+    if stuck.stuck_member:
+        return member_message(stuck, group, printable(member_name(stuck.stuck_member)))
+    return message(stuck, group, str(place.partition), format_count(place.lag))

@@ -37,7 +37,7 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
 
 def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> None:
     run(["lag", "--interval", "0"], world, tmp_path)
-    poll = ["list_groups", "describe_groups", "list_group_offsets", "list_offsets"]
+    poll = ["list_groups", "describe_groups", "list_group_offsets", "list_partitions", "list_offsets"]
     assert world.requests == [*poll, "list_offsets", "read_records"]
 
 

@@ -3,8 +3,9 @@
 import pytest
 
 from kcli.client.model import TopicPartition
+from kcli.client.model.groups import GroupMember
 from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
-from kcli.doctor.plan import run_checks
+from kcli.doctor.plan import consumer_groups, run_checks
 from kcli.groups.plan.stuck import (
     JSON,
     NULL,
@@ -31,6 +32,10 @@ def log(changes=(), usual=AVRO, age_ms=60_000):
     """Return records at offsets 10 to 39; `changes` has the fields that differ, by offset."""
     records = [RecordOutline(offset, NOW_MS - age_ms, 100, OTHER, usual) for offset in range(10, 40)]
     return Surroundings([record._replace(**dict(changes).get(record.offset, {})) for record in records], 40)
+
+
+def member(name, *partitions):
+    return GroupMember(f"{name}-1", None, name, "/10.0.3.17", partitions)
 
 
 def explained(place, surroundings):
@@ -140,7 +145,7 @@ def test_skipping_a_record_is_not_advised_if_the_group_is_stuck_on_all_partition
 def test_only_partitions_without_commit_progress_can_be_stuck():
     partitions = [TopicPartition("orders", index) for index in range(4)]
     ends, committed = dict(zip(partitions, (9, 9, 9, 0), strict=True)), dict(zip(partitions, (9, 5, 5, 0), strict=True))
-    offsets = GroupOffsets("billing", 1, committed, committed | {partitions[1]: 4}, 1000)
+    offsets = GroupOffsets("billing", [member("a", *partitions)], committed, committed | {partitions[1]: 4}, 1000)
     assert standstills(offsets, ends, dict.fromkeys(partitions, (9,))) == [
         Standstill("billing", 1, partitions[2], 5, 9, 1000, ahead=2, standing=0)
     ]
@@ -148,10 +153,72 @@ def test_only_partitions_without_commit_progress_can_be_stuck():
 
 def test_stuck_partition_is_identified_by_having_much_older_unread_records_than_others():
     fresh, slow, stuck = partitions = [TopicPartition("orders", index) for index in range(3)]
-    offsets = GroupOffsets("billing", 1, dict.fromkeys(partitions, 5))
+    offsets = GroupOffsets("billing", [member("a", *partitions)], dict.fromkeys(partitions, 5))
     old_ends = {fresh: (3,), slow: (8, 4), stuck: (9, 9, 9, 9, 0)}
     places = standstills(offsets, dict.fromkeys(partitions, 10), old_ends)
     assert [(place.partition, place.ahead, place.stands_out) for place in places] == [
         (slow, 1, False),
         (stuck, 2, True),
     ]
+
+
+SIX = [TopicPartition("orders", index) for index in range(6)]
+HUNG = member("hung", *SIX[:4])
+
+
+def stuck_with_members(*members, moved=SIX[4:], caught_up=(), watched_ms=STILL_MS, changes=()):
+    """Diagnose a group that is at offset 20 of 40, except where it has caught up."""
+    committed = dict.fromkeys(SIX, 20) | dict.fromkeys([*moved, *caught_up], 40)
+    earlier = committed | dict.fromkeys(moved, 30) if watched_ms else {}
+    offsets = GroupOffsets("billing", members, committed, earlier, watched_ms)
+    places = standstills(offsets, dict.fromkeys(SIX, 40), dict.fromkeys(SIX, (40, 40)))
+    logs = [log(changes if place.partition == SIX[0] else ()) for place in places]
+    return [stuck for pair in zip(places, logs, strict=True) if (stuck := diagnose(*pair, NOW_MS))]
+
+
+def test_a_member_that_is_stuck_in_all_its_partitions_is_named_once():
+    assert render.text(stuck_with_members(HUNG, member("well", *SIX[4:])), (), None).splitlines() == [
+        "",
+        "Member hung at 10.0.3.17 of group 'billing' has committed nothing in any of its 4 partitions for 10 s.",
+        "Check that process. To see its partitions:",
+        "  kcli groups describe billing",
+    ]
+
+
+def test_a_member_that_was_not_watched_may_be_stuck():
+    stuck = stuck_with_members(HUNG, member("well", *SIX[4:]), watched_ms=0)
+    assert render.text(stuck, (), None).splitlines()[1:3] == [
+        "Member hung at 10.0.3.17 of group 'billing' may be stuck in all of its 4 partitions, while the group has made "
+        "progress in 2 other partitions.",
+        "To confirm, watch it for longer:",
+    ]
+
+
+def test_a_group_that_is_behind_everywhere_is_not_stuck_until_it_was_watched():
+    assert stuck_with_members(member("only", *SIX), moved=(), watched_ms=0) == []
+    assert len(stuck_with_members(member("only", *SIX), moved=())) == 6
+
+
+def test_an_idle_partition_does_not_show_that_a_member_works():
+    stuck = stuck_with_members(HUNG, member("well", *SIX[4:]), caught_up=SIX[3:4])
+    assert [partition.stuck_member for partition in stuck] == [HUNG] * 3
+
+
+def test_a_member_that_commits_in_one_partition_is_not_stuck():
+    stuck = stuck_with_members(HUNG, member("well", *SIX[4:]), moved=SIX[2:])
+    assert [partition.stuck_member for partition in stuck] == [None, None]
+
+
+def test_an_odd_record_is_reported_beside_the_member_that_it_may_have_stopped():
+    stuck = stuck_with_members(HUNG, member("well", *SIX[4:]), changes={20: {"value": OTHER}})
+    assert [(render.cause_name(cause), cause.stuck_member) for cause in render.once_for_each_member(stuck)] == [
+        ("no-schema", None),
+        ("none", HUNG),
+    ]
+
+
+def test_the_doctor_names_a_stuck_member_once():
+    stuck = stuck_with_members(HUNG, member("well", *SIX[4:]))
+    snapshot = Snapshot(NOW_MS, groups=(GroupProgress("billing", "Stable", 2, stuck=tuple(stuck)),))
+    (finding,) = consumer_groups.groups(snapshot)
+    assert (finding.severity, finding.facts["member"]) == ("warning", "hung at 10.0.3.17")

@@ -72,7 +72,10 @@ def test_a_group_is_opened_and_closed(screen: Screen) -> None:
     screen.show_view("Groups")
     screen.move(lines=2)
     screen.open_row()
-    assert lines(screen)[4].split()[:6] == ["group-12", "orders", "0", "12", "100", "88"]
+    assert [line.split()[:6] for line in lines(screen)[4:6]] == [
+        ["group-12", "orders", "1", "-", "-", "-"],
+        ["group-12", "orders", "0", "12", "100", "88"],
+    ]
     assert lines(screen)[-1] == "It has no members."
     assert max(map(len, lines(screen))) <= WINDOW.columns
     screen.close_row()

@@ -52,10 +52,40 @@ def test_future_record_timestamps_give_no_negative_delay() -> None:
 
 
 def test_rates_are_computed_from_two_measurements() -> None:
-    """In 2 s, 10 + 20 records were written, and 4 + 26 were read."""
-    before, after = snapshot(1000, (100, 100), g=(50, 60)), snapshot(3000, (110, 120), g=(54, 86))
+    """In 10 s, 10 + 20 records were written, and 4 + 26 were read."""
+    before, after = snapshot(1000, (100, 100), g=(50, 60)), snapshot(11_000, (110, 120), g=(54, 86))
     (group_lag,) = lag.group_lags({"g": group("g")}, before, after, {}, 0)
-    assert (group_lag.rate_in, group_lag.rate_out, group_lag.is_stuck) == (15.0, 15.0, False)
+    assert (group_lag.rate_in, group_lag.rate_out, group_lag.is_stuck) == (3.0, 3.0, False)
+
+
+@pytest.mark.parametrize("assignment", [(ONE, TWO), ()], ids=["with a member", "with manual assignment"])
+def test_a_commit_within_a_short_sample_is_no_rate(assignment) -> None:
+    """The group consumes 32 of 100 records/s, and has just committed those of 5 s."""
+    before, after = snapshot(0, (900, 0), g=(0, 0)), snapshot(1000, (1000, 0), g=(160, 0))
+    (group_lag,) = lag.group_lags({"g": group("g", *assignment)}, before, after, {ONE: log(1000)}, 0)
+    assert (group_lag.rate_in, group_lag.rate_out, group_lag.catch_up_s) == (100.0, None, None)
+
+
+@pytest.mark.parametrize(("offset", "catch_up_s"), [(135, None), (200, 80.0)])
+def test_one_more_commit_in_the_sample_is_not_taken_for_catching_up(offset: int, catch_up_s: float | None) -> None:
+    """A group that consumes 9 of 10 records/s can commit three times in 10 s, which makes 135 records."""
+    before, after = snapshot(0, (900, 0), g=(0, 0)), snapshot(10_000, (1000, 0), g=(offset, 0))
+    (group_lag,) = lag.group_lags({"g": group("g", ONE)}, before, after, {ONE: log(1000)}, 0)
+    assert group_lag.catch_up_s == catch_up_s
+
+
+@pytest.mark.parametrize(
+    ("ends", "start", "is_complete"), [({TWO: 7}, 0, False), ({}, 0, False), ({TWO: 7}, 7, True), ({TWO: 0}, 0, True)]
+)
+def test_a_stopped_group_has_a_lower_bound_if_a_partition_without_its_offset_may_have_records(
+    ends, start: int, is_complete: bool
+) -> None:
+    after = OffsetSnapshot(0, {"g": {ONE: CommittedOffset(5)}}, {ONE: 10, **ends}, partitions={"t": [ONE, TWO]})
+    (group_lag,) = lag.group_lags({"g": group("g")}, None, after, {ONE: log(10), TWO: KnownLog(start, 7)}, 0)
+    assert (group_lag.lag, group_lag.is_complete) == (5, is_complete)
+    assert lag.unknown_lags([group_lag], 100, None) == (
+        {} if is_complete else {"no committed offset yet": ["g at t-1"]}
+    )
 
 
 def test_short_gap_between_commits_does_not_mark_a_group_as_stuck() -> None:
@@ -108,11 +138,11 @@ def test_groups_are_sorted_by_their_delay() -> None:
 
 
 def test_missing_end_offset_makes_the_total_lag_incomplete() -> None:
-    before, after = snapshot(0, (10, 10), g=(1, 1)), snapshot(1000, (10, 10), g=(1, 3))
+    before, after = snapshot(0, (10, 10), g=(1, 1)), snapshot(10_000, (10, 10), g=(1, 3))
     without_end = after._replace(ends={TWO: 10})
     (group_lag,) = lag.group_lags({"g": group("g")}, before, without_end, {TWO: log(10)}, T0 + 3000)
     partitions = (PartitionLag("t", 0, 1, None, None, None), PartitionLag("t", 1, 3, 10, 7, 0, T0 + 3000))
-    assert group_lag == GroupLag("g", "Empty", 0, partitions, 0.0, 2.0)
+    assert group_lag == GroupLag("g", "Empty", 0, partitions, 0.0, 0.2)
     assert (group_lag.lag, group_lag.is_complete, group_lag.catch_up_s) == (7, False, None)
     assert lag.unread_offsets(without_end) == {TWO: [3]}
 
