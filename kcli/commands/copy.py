@@ -11,7 +11,8 @@ from kcli.client.connection import Connection
 from kcli.command_line import options, second_cluster
 from kcli.command_line.option_types import ListOf, partition_numbers
 from kcli.command_line.options import GivenOptions
-from kcli.copying.request import DEFAULTS, CopyOptions, SelectionOptions, copy_records
+from kcli.copying.request import DEFAULTS, CopyOptions, SelectionOptions, copy_request
+from kcli.copying.run import copy_records
 from kcli.errors import UsageError
 from kcli.records.consoles import format_options
 from kcli.records.ranges import options as range_options
@@ -122,4 +123,4 @@ def command(connection: Connection, selection: SelectionOptions, typed: CopyOpti
 
     Run the same command again to resume an interrupted copy. After a complete copy, it copies only newer records.
     """
-    return copy_records(connection, selection, typed, given)
+    return copy_records(copy_request(connection, selection, typed, given))

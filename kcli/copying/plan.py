@@ -50,6 +50,10 @@ class Route(NamedTuple):
         """Whether records are repartitioned by key, because the source and target have different partition counts."""
         return self.source_partitions != self.target_partitions
 
+    def ranges_among(self, ranges: Iterable[OffsetRange]) -> list[OffsetRange]:
+        """Return the ranges of the source topic that are not empty."""
+        return [part for part in ranges if part.topic == self.source and part.length]
+
 
 class RangeEnds(NamedTuple):
     """The source partitions in which a record at or after `until_ms` has ended the range."""

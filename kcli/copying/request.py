@@ -1,6 +1,6 @@
-"""Turns the options of `kcli copy` into a copy, and runs it."""
+"""Turns the options of `kcli copy` into a request."""
 
-from contextlib import ExitStack
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
@@ -9,16 +9,15 @@ from kcli.command_line import second_cluster, suggestions
 from kcli.command_line.given_options import GivenOptions
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import plan
-from kcli.copying.run import CopyRequest, CopyRun
 from kcli.errors import UsageError
 from kcli.records.consoles import format_options
 from kcli.records.plan.record_filter import RecordFilter, record_filter
 from kcli.records.ranges import options as range_options
+from kcli.records.ranges.offset_range import Bounds
 from kcli.records.resumable.target_writer import producer_configs
 from kcli.records.search import Search
 from kcli.records.serialization.decoder import RecordDecoder, record_decoder
 from kcli.records.serialization.formats import AUTOMATIC, BYTES, Format
-from kcli.report import Report
 from kcli.text import parse_timestamps
 
 DEFAULTS = {
@@ -78,9 +77,49 @@ class CopyOptions(NamedTuple):
     yes: bool
 
 
-def copy_records(
+class CopyRequest(NamedTuple):
+    """The options of one `kcli copy` run.
+
+    names            the target topic of each source topic
+    selection        the record selection options as typed; different options identify a different copy
+    new_filter       makes a filter like `filter` with another decoder
+    filter_problems  returns sentences about the records that the filter could not decode
+    binary_notes     returns the notes for a filter that has matched nothing
+    partitioner      the partitioner that the user has specified for the target, if any
+    is_since_fixed   whether --since means the same time in every run
+    groups           the consumer groups that continue in the target
+    """
+
+    source: NamedCluster
+    target: NamedCluster
+    names: Mapping[str, str]
+    selection: Mapping[str, object]
+    partitions: Sequence[int]
+    bounds: Bounds
+    filter: RecordFilter
+    new_filter: Callable[[RecordDecoder], RecordFilter]
+    filter_problems: Callable[[], Sequence[str]]
+    committed: bool
+    rate: int | None
+    create: bool
+    registers_schemas: bool
+    keeps_schema_ids: bool
+    follow: bool
+    verify: bool
+    restart: bool
+    allows_duplicates: bool
+    dry_run: bool
+    yes: bool
+    binary_notes: Callable[[], Sequence[str]] = tuple
+    partitioner: str | None = None
+    is_since_fixed: bool = False
+    groups: Sequence[str] = ()
+    key_format: Format = Format()
+
+
+def copy_request(
     connection: Connection, selection: SelectionOptions, typed: CopyOptions, given: GivenOptions
-) -> Report:
+) -> CopyRequest:
     sources = (*typed.sources, *typed.topic)
     if not sources:
         raise UsageError("Specify the topics to copy", "Write their names after 'copy'.")
@@ -92,7 +131,7 @@ def copy_records(
     )
     search = Search(_filter(selection, key_format, decoder), decoder, is_strict=True, has_key_format=True)
     target = _target(typed) or source
-    request = CopyRequest(
+    return CopyRequest(
         source=source,
         target=target,
         names=plan.target_names(sources, typed.to_topic, typed.to_prefix),
@@ -125,8 +164,6 @@ def copy_records(
         is_since_fixed=parse_timestamps.is_fixed((selection.since or "").strip()),
         groups=typed.groups,
     )
-    with ExitStack() as stack, source.named_in_failures():
-        return CopyRun(request, stack).run()
 
 
 def _journal_selection(selection: SelectionOptions, key_format: str) -> dict[str, object]:

@@ -11,7 +11,7 @@ import kafka
 import pytest
 
 from kcli.clock import wall_clock_ms
-from kcli.copying import copier, run
+from kcli.copying import copier, risks
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
 from tests.support.running import in_process
@@ -479,7 +479,7 @@ def test_a_dry_run_advises_yes_for_a_loss_unless_it_has_that_option(broker, kcli
 
 
 def test_a_dry_run_of_a_large_copy_says_that_it_skips_the_comparison(broker, tmp_path, monkeypatch) -> None:
-    monkeypatch.setattr(run, "LARGE_BYTES", 100)
+    monkeypatch.setattr(risks, "LARGE_BYTES", 100)
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
     source, target = (create_topic(broker.bootstrap) for _ in range(2))
     for topic in (source, target):

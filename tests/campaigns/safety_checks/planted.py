@@ -393,7 +393,7 @@ KEEPING_DATA = (
     ),
     GuardBug(
         name="a-copy-accepts-its-losses",
-        file="kcli/copying/run.py",
+        file="kcli/copying/risks.py",
         old="losses = [*self._losses, ",
         new="losses = [",
         harm="the target's retention deletes the copy",
@@ -437,7 +437,7 @@ KEEPING_DATA = (
     GuardBug(
         name="a-cutover-ignores-open-transactions",
         file="kcli/copying/run.py",
-        old="if lines := self._source.open_transactions(self._topic_partitions):",
+        old="if lines := self._clusters.source.open_transactions(self._clusters.partitions):",
         new="if lines := []:",
         harm="a cutover leaves the records behind an open transaction in the source",
         tests=(

@@ -17,7 +17,7 @@ ROWS = {
     "commands/console_consumer/filtered_group": ["consuming as a group"],
     "commands/configs/refill_undo": ["undoing"],
     "commands/consumer_groups/subcommands": ["undoing", "copying offsets"],
-    "copying/run": ["copying records"],
+    "copying/risks": ["copying records"],
     "dead_letters/replay": ["replaying"],
     "commands/delete_records": ["changing an internal topic", "deleting records"],
     "commands/doctor/fixes": ["fixing a problem"],
