@@ -13,6 +13,7 @@ from typing import AnyStr, NamedTuple
 from kcli.errors import Failure
 
 WILDCARD_ADVICE = "This is a regular expression: for any text, write .* instead of *."
+EXACT_NAME_ADVICE = "Here, a name is a pattern only on a terminal, and without --where. Write --where 'name=GLOB'."
 _ESCAPE = r"\\."
 _NESTED_SET = r"\[[^][]*\[(?!:)"
 
@@ -20,6 +21,11 @@ _NESTED_SET = r"\[[^][]*\[(?!:)"
 def has_shell_wildcard(pattern: str) -> bool:
     r"""Whether a star is probably meant as in a shell: in `test-*` and `*test`, but not in `test-.*` or `test-\d*`."""
     return bool(re.search(r"(?:^|(?<!\\)[\w-])\*", pattern))
+
+
+def may_be_pattern(word: str) -> bool:
+    """Whether a word has characters of a glob or a regex. Periods do not count, since most names have them."""
+    return not {*word}.isdisjoint("*?+|[(^$\\")
 
 
 def wildcard_advice(words: Iterable[str]) -> str | None:

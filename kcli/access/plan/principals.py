@@ -5,9 +5,11 @@ from kcli.errors import Failure
 from kcli_protocol.address_ranges import is_range
 
 
-def parse_principal(text: str) -> str:
-    """Strip whitespace from a principal. Raises Failure if it has no type, such as `User:`."""
+def parse_principal(text: str, default_type: str | None = None) -> str:
+    """Strip whitespace from a principal. Raises Failure if it has no type, such as `User:`, and there is no default."""
     text = text.strip()
+    if ":" not in text and default_type:
+        return f"{default_type}:{text}"
     if ":" not in text:
         message = f"expected a string in format principalType:principalName but got {text}"
         raise Failure(message, f"Write User:{text} for a user.")

@@ -8,6 +8,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.list_options import LIST_OPTIONS, list_options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.acls import change, check_access, plan
 from kcli.errors import UsageError
@@ -20,6 +21,7 @@ ACTIONS = {
         plan.ListRequest,
         schema="list",
         ignored=("operation", "force", "yes"),
+        positional=options.Positional("--name", default_action="list"),
     ),
     "add": options.Action(
         "Add ACLs.",
@@ -39,7 +41,8 @@ ACTIONS = {
     ),
 }
 EXAMPLES = """
-    kcli acls list --topic orders --resource-pattern-type match
+    kcli acls list --topic orders
+    kcli acls list ann --where access=deny
     kcli acls add --allow-principal User:ann --operation Read --topic orders
     kcli acls add --allow-principal User:bill --consumer -t orders -g billing
     kcli acls remove --allow-principal User:ann --operation Read -t orders --dry-run
@@ -47,6 +50,7 @@ EXAMPLES = """
     kcli acls undo
 """
 SUBCOMMANDS = {"check": check_access.check, "history": change.history, "undo": change.undo}
+SELECTORS = ("topic", "group", "transactional-id", "delegation-token", "user-principal", "principal", "cluster")
 ENVELOPE = "Error while executing ACL command: "
 
 
@@ -56,11 +60,15 @@ def check_options(given: GivenOptions) -> None:
         raise UsageError("Only one of --bootstrap-server or --bootstrap-controller must be specified")
     if sum(map(given.has, ACTIONS)) != 1:
         raise UsageError("Command must include exactly one action: --list, --add, --remove. ")
+    if given.has("name") and (selector := next(filter(given.has, SELECTORS), None)):
+        advice = f"Repeat --{selector} for each value. If the shell has expanded a star, quote it."
+        raise UsageError(f"'{given.values('name')[0]}' is not a valid argument here", advice)
     given.reject_foreign("producer", "consumer", "allow-host", "allow-principal", "deny-host", "deny-principal")
     given.forbid("producer", "operation", "deny-principal", "deny-host")
     given.forbid("consumer", "operation", "deny-principal", "deny-host")
     if "principal" in given.foreign:
-        raise UsageError("The --principal option is only available if --list is set")
+        advice = "Write --allow-principal or --deny-principal." if given.action_words else None
+        raise UsageError("The --principal option is only available if --list is set", advice)
     if given.has("producer") and not given.has("topic"):
         raise UsageError("With --producer you must specify a --topic")
     if given.has("idempotent") and not given.has("producer"):
@@ -78,7 +86,9 @@ def check_options(given: GivenOptions) -> None:
     subcommands=SUBCOMMANDS,
     check=check_options,
     examples=EXAMPLES,
-    spellings=options.Spellings(lists_by_default=True),
+    spellings=options.Spellings(
+        guessed={"--user": "--principal={}"}, lists_by_default=True, listing_options=LIST_OPTIONS
+    ),
     actions=ACTIONS,
     kafka=options.KafkaTool(
         purpose="This tool helps to manage acls on kafka.",
@@ -99,9 +109,8 @@ def check_options(given: GivenOptions) -> None:
 @click.option(
     "--resource-pattern-type",
     metavar="TYPE",
-    default="LITERAL",
     help="literal: exact names; prefixed: name prefixes. To list and remove, also any (both) and "
-    "match (all that apply to the name). Default: literal.",
+    "match (all that apply to the name). Default: literal; for 'list' on a terminal, match.",
 )
 @click.option(
     "--operation",
@@ -122,6 +131,15 @@ def check_options(given: GivenOptions) -> None:
     multiple=True,
     help="Only ACLs for these principals.",
 )
+@click.option(
+    "--name",
+    "names",
+    metavar="NAME",
+    multiple=True,
+    shell_complete=options.topic_names,
+    help="Only the ACLs that apply to a principal, topic or other resource with this name.",
+)
+@list_options("kcli.commands.acls.table:ACLS")
 @click.option(
     "--producer", is_flag=True, help="All permissions that a producer needs for its topics and transactional ids."
 )

@@ -18,6 +18,7 @@ from kcli.client.model.acls import (
     AclRemoval,
     ResourcePattern,
 )
+from kcli.command_line.list_options import ListOptions
 from kcli.errors import Failure, UsageError
 
 NO_RESOURCE = (
@@ -38,7 +39,7 @@ class ResourceOptions(NamedTuple):
     delegation_token: tuple[str, ...]
     user_principal: tuple[str, ...]
     cluster: bool
-    resource_pattern_type: str = "LITERAL"
+    resource_pattern_type: str | None = None
 
 
 class EntryOptions(NamedTuple):
@@ -57,6 +58,8 @@ class EntryOptions(NamedTuple):
 class ListRequest(NamedTuple):
     resources: ResourceOptions
     principal: tuple[str, ...]
+    names: tuple[str, ...]
+    listing: ListOptions
 
 
 class AddRequest(NamedTuple):
@@ -73,8 +76,10 @@ class RemoveRequest(NamedTuple):
     yes: bool
 
 
-def match(text: str) -> str:
+def match(text: str | None) -> str:
     """Parse --resource-pattern-type to upper case. Raises Failure for an unknown type."""
+    if text is None:
+        return "LITERAL"
     if text.upper() not in PATTERN_TYPES:
         message = f"Cannot parse argument '{text}' of option resource-pattern-type"
         raise Failure(message, f"Choose from {', '.join(PATTERN_TYPES).lower()}.")

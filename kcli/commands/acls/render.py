@@ -151,14 +151,18 @@ def outlook(action: str, entries: Entries) -> str:
     return f"These would be {action}:\n{rows}Nothing was changed.\n" if rows else f"Nothing would be {action}.\n"
 
 
-def verdict(question: AccessQuestion, verdict: AccessVerdict, remedy: str) -> str:
+def describe_acl(acl: Acl) -> str:
+    return f"{_pattern(acl.pattern)} {_entry(acl.entry)}"
+
+
+def verdict(question: AccessQuestion, verdict: AccessVerdict, remedy: str, deciding: str) -> str:
     """Format the result of an authorization check, with its reason.
 
-    `remedy` is the command that adds the missing ACL.
+    remedy    the command that adds the missing ACL
+    deciding  the words for the ACL that decides, or empty if there is none
     """
     operation = f"{question.operation} {question.kind} {question.name}"
     operation += "" if question.host == EVERY else f" from {question.host}"
-    deciding = f"{_pattern(verdict.by.pattern)} {_entry(verdict.by.entry)}" if verdict.by else ""
     reason = verdict.reason or deciding
     if ALLOW_IF_NO_ACL in verdict.unknown:
         return (

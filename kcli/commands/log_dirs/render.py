@@ -8,7 +8,7 @@ from kcli.client.model.moves import LogDirectory, StoredReplica
 from kcli.commands.log_dirs.model import TopicSize
 from kcli.errors import Failure, exception_class
 from kcli.text.java import number_order, partition_order, set_order
-from kcli.text.tables import table_text
+from kcli.text.tables import is_on_terminal, table_text
 from kcli.text.units import count_of, format_size
 
 QUERYING = "Querying brokers for log directories information"
@@ -65,7 +65,8 @@ def tables(topics: Sequence[TopicSize], directories: Directories) -> str:
     rows.append((format_size(size), str(replicas), "", "", f"({count_of(len(topics), 'topic')})"))
     topic_table = _table(("SIZE", "REPLICAS", "LARGEST", "BEHIND", "TOPIC"), rows)
     disks = [_disk(broker, directory) for broker, log_dirs in sorted(directories.items()) for directory in log_dirs]
-    return f"{topic_table}\n{_table(('SIZE', 'REPLICAS', 'FREE', 'BROKER', 'DIRECTORY'), disks)}"
+    note = "SIZE counts all replicas.\n" if is_on_terminal() else ""
+    return f"{topic_table}{note}\n{_table(('SIZE', 'REPLICAS', 'FREE', 'BROKER', 'DIRECTORY'), disks)}"
 
 
 def _disk(broker: int, directory: LogDirectory) -> tuple[str, ...]:
