@@ -91,6 +91,7 @@ class ListView[Row]:
     """One update of a list.
 
     is_table         whether to print the table. Otherwise the command prints its plain list, such as names
+    asked_columns    the names of the columns of --columns, --sort and --where
     matches_loosely  whether names follow the rule of `patterns.match_names`, which a pipe and --where do not
     """
 
@@ -98,6 +99,7 @@ class ListView[Row]:
         self, reads: Reads, listing: Listing[Row], query: Query[Row], presentation: Presentation, *, is_table: bool
     ) -> None:
         self.is_table = is_table
+        self.asked_columns = [column.name for column in query.asked]
         self.matches_loosely = presentation.is_terminal_view and not query.conditions
         self._reads = reads
         self._listing = listing

@@ -29,6 +29,8 @@ COMMANDS = {
     "query": "sql",
     "count": "topics list --sizes",
     "partitions": "topics describe",
+    **dict.fromkeys(("quotas", "quota"), "configs describe --quotas"),
+    **dict.fromkeys(("users", "user"), "configs describe --entity-type=users"),
     "-V": "--version",
     **dict.fromkeys(("health", "check"), "doctor"),
     **dict.fromkeys(("nodes", "ping", "info"), "brokers"),
@@ -100,6 +102,13 @@ LINES = {
         f"configs {action} {entity} _": f"configs {action} --{entity}={{0}}"
         for action in ("describe", "alter")
         for entity in _ENTITIES
+    },
+    **{
+        f"configs describe {entities}{verb}{name}": f"configs describe {selection if name else entities}"
+        for entities, selection in (("--quotas", "--quotas --where=name={0}"), ("--entity-type=users", "--user={0}"))
+        for verb in (" list", " describe", "")
+        for name in (" _", "")
+        if verb or name
     },
     "configs alter _ _ -1": "configs alter {0} --add-config={1}=-1",
     "configs unset _ _": "configs alter {0} --delete-config={1}",

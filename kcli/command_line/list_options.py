@@ -25,7 +25,7 @@ def list_options(*listings: str, configs: str | None = None) -> Decorator:
     """Add the list options to a command.
 
     listings  where its `Listing`s are, as "module:NAME". They are imported only to complete the name of a column
-    configs   "topic" or "broker", if the names of such configs are columns, too
+    configs   a kind of `config_names`, if the names of such configs are columns, too
     """
 
     def complete(ctx: click.Context, param: click.Parameter, incomplete: str) -> list[str]:

@@ -65,13 +65,14 @@ def is_plain_config(name: str, *, of_listener: bool = True) -> bool:
 
 
 def is_numeric_config(name: str) -> bool:
-    """Whether a topic config or a broker config has a number as its value."""
-    from kcli_server.model.configs.broker import BROKER
+    """Whether a config of a topic, a broker or a group has a number as its value."""
+    from kcli_server.model.configs.broker import BROKER, DYNAMIC
     from kcli_server.model.configs.definition import Type
+    from kcli_server.model.configs.group import GROUP
     from kcli_server.model.configs.topic import TOPIC
 
     numbers = (Type.SHORT, Type.INT, Type.LONG, Type.DOUBLE)
-    return any(table[name].type in numbers for table in (TOPIC, BROKER) if name in table)
+    return any(table[name].type in numbers for table in (TOPIC, BROKER, DYNAMIC, GROUP) if name in table)
 
 
 def without_units_in_pairs(pairs: Iterable[str]) -> tuple[str, ...]:

@@ -31,7 +31,7 @@ def describe_client_quotas(
     kafka: Routing, entity_filter: Mapping[str, str | bool | None]
 ) -> Mapping[Entity, Mapping[str, float]]:
     components = [_component(kind, name) for kind, name in entity_filter.items()]
-    response = kafka.request(DescribeClientQuotasRequest(components=components, strict=True))
+    response = kafka.request(DescribeClientQuotasRequest(components=components, strict=bool(components)))
     response_values.raise_error(response)
     return {_entity(entry.entity): {part.key: part.value for part in entry.values} for entry in response.entries or ()}
 

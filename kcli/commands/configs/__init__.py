@@ -13,6 +13,7 @@ from kcli import server_files
 from kcli.client.admin import Admin
 from kcli.client.connection import properties
 from kcli.command_line import options
+from kcli.command_line.list_options import LIST_OPTIONS, list_options
 from kcli.command_line.option_types import FILE, ListOf
 from kcli.command_line.options import GivenOptions
 from kcli.commands.configs import plan
@@ -20,6 +21,7 @@ from kcli.commands.configs.entities import AlterRequest, ConfigEntities, Describ
 from kcli.commands.configs.subcommands import SUBCOMMANDS
 from kcli.errors import ConfigurationError, Failure, UnreadableFile, UsageError
 from kcli.report import Report
+from kcli.text.patterns import EXACT_NAME_ADVICE, may_be_pattern
 
 
 def _join_pair(words: Sequence[str], given: GivenOptions) -> Sequence[str]:
@@ -36,7 +38,7 @@ def _join_pair(words: Sequence[str], given: GivenOptions) -> Sequence[str]:
 
 ACTIONS = {
     "describe": options.Action(
-        "Show the configs of an entity.",
+        "Show the configs of an entity, or list the overrides of all.",
         "describe.describe",
         DescribeRequest,
         schema="describe",
@@ -53,6 +55,7 @@ ACTIONS = {
     ),
 }
 EXAMPLES = """
+    kcli configs describe
     kcli configs describe orders
     kcli configs describe --broker 0 --all
     kcli configs alter orders --add-config retention.ms=7d,cleanup.policy=compact
@@ -73,6 +76,8 @@ SPELLINGS = options.Spellings(
         # `topics alter --config` leads here.
         "--partitions": "Add partitions in a separate command: 'topics alter' with --partitions, and without configs.",
     },
+    lists_by_default=True,
+    listing_options=LIST_OPTIONS,
 )
 
 
@@ -95,14 +100,36 @@ def _entity_names(ctx: click.Context, param: click.Parameter, incomplete: str) -
     return complete(ctx, param, incomplete) if complete else []
 
 
+def _entities(given: GivenOptions) -> ConfigEntities:
+    """In kcli's own syntax, a line that describes no entity lists those of all types. Raises ConfigurationError."""
+    has_entity = any(map(given.has, ("entity-type", "entity-name", "entity-default", *plan.SHORT, *plan.DEFAULTS)))
+    is_list = given.presentation.is_short_form and given.has("describe") and not given.has("all")
+    if given.has("quotas") and has_entity:
+        raise UsageError("--quotas lists all quotas, and takes no entity", "For one user, write --user NAME instead.")
+    if given.has("quotas") or (is_list and not has_entity):
+        return ConfigEntities((), ())
+    return plan.parse_entities(given.typed)
+
+
+def _check_describe(given: GivenOptions, entities: ConfigEntities) -> None:
+    given.forbid("all", *(option.removeprefix("--") for option in LIST_OPTIONS))
+    if entities.types == ("topics",) and given.presentation.is_short_form and any(map(may_be_pattern, entities.names)):
+        if given.has("all"):
+            raise UsageError("--all takes the names of topics, and no pattern", "For single configs: --columns +NAME")
+        if not given.presentation.is_terminal_view or given.has("where"):
+            raise UsageError(f"'{next(filter(may_be_pattern, entities.names))}' is no topic name", EXACT_NAME_ADVICE)
+    elif entities.types:
+        plan.check_describe(entities, default=given.has("entity-default"))
+
+
 def check_options(parsed: GivenOptions) -> None:
     """Check Kafka's usage rules in Kafka's order, except that --bootstrap-server has a default here."""
     parsed.reject_foreign()
-    entities = plan.parse_entities(parsed.typed)
+    entities = _entities(parsed)
     if parsed.has("bootstrap-server") and parsed.has("bootstrap-controller"):
         raise ConfigurationError("Only one of --bootstrap-server or --bootstrap-controller can be specified")
     if parsed.has("describe"):
-        plan.check_describe(entities, default=parsed.has("entity-default"))
+        _check_describe(parsed, entities)
     else:
         add, file, delete = map(parsed.has, ("add-config", "add-config-file", "delete-config"))
         plan.check_alter(
@@ -164,6 +191,9 @@ def check_options(parsed: GivenOptions) -> None:
     shell_complete=options.config_names("entity"),
     help="Show only this config, even if it is not overridden; repeatable.",
 )
+@click.option("--quotas", is_flag=True, help="List the quotas of all users, clients and IP addresses.")
+@click.option("--internal", is_flag=True, help="With --where, also select internal topics.")
+@list_options("kcli.commands.configs.table:ENTITIES", configs="entity")
 @click.option(
     "--add-config",
     type=ListOf("NAME=VALUE"),
@@ -187,7 +217,7 @@ def check_options(parsed: GivenOptions) -> None:
 def command(admin: Admin, action: options.ChosenAction, given: GivenOptions) -> Report:
     """Describe or alter the configs, quotas and credentials of topics, brokers, groups, users and clients."""
     # The order of the entity options matters.
-    entities = plan.parse_entities(given.typed)
+    entities = _entities(given)
     _check_addresses(entities)
     return action(admin, entities=entities)
 

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from kcli.client.model.quotas import CLIENT, IP, USER
+from kcli.command_line.list_options import ListOptions
 
 QUOTA_TYPES = {"users": USER, "clients": CLIENT, "ips": IP}
 
@@ -11,7 +12,7 @@ QUOTA_TYPES = {"users": USER, "clients": CLIENT, "ips": IP}
 class ConfigEntities(NamedTuple):
     """The entity types and names of a `kcli configs` command.
 
-    The name "" means the default entity; no names means all.
+    The name "" means the default entity; no names means all, and so do no types.
     """
 
     types: tuple[str, ...]
@@ -19,7 +20,7 @@ class ConfigEntities(NamedTuple):
 
     @property
     def has_quotas(self) -> bool:
-        return self.types[0] in QUOTA_TYPES
+        return any(kind in QUOTA_TYPES for kind in self.types)
 
 
 class ConfigsEdit(NamedTuple):
@@ -51,6 +52,9 @@ class DescribeRequest(NamedTuple):
     topic: tuple[str, ...]
     every: bool
     only: tuple[str, ...]
+    quotas: bool
+    internal: bool
+    listing: ListOptions
     controllers: bool
 
 

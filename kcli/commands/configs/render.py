@@ -109,19 +109,19 @@ def changes(edit: ConfigsEdit) -> list[str]:
 def _before(edit: ConfigsEdit, name: str) -> str:
     if name not in edit.former:
         return "(hidden)"
-    return _shown(name, edit.former[name]) if edit.former[name] is not None else _not_set(edit, name)
+    return shown_value(name, edit.former[name]) if edit.former[name] is not None else _not_set(edit, name)
 
 
 def _after(edit: ConfigsEdit, name: str) -> str:
-    return _shown(name, edit.new[name]) if edit.new[name] is not None else _not_set(edit, name)
+    return shown_value(name, edit.new[name]) if edit.new[name] is not None else _not_set(edit, name)
 
 
 def _not_set(edit: ConfigsEdit, name: str) -> str:
     default = edit.defaults.get(name)
     if default is None:
-        return _shown(name, None)
+        return shown_value(name, None)
     is_time = name.endswith(".ms") and str(default).isdecimal()
-    value = format_config_duration(int(default)) if is_time else _shown(name, default)
+    value = format_config_duration(int(default)) if is_time else shown_value(name, default)
     # Brokers do not report the default of a config that is set: an undo has it from the journal.
     return f"not set ({value})" if edit.former.get(name) is None else f"not set (the default was {value})"
 
@@ -129,9 +129,9 @@ def _not_set(edit: ConfigsEdit, name: str) -> str:
 def history(previous: Mapping[str, object], new: Mapping[str, object]) -> str:
     """Format the values of a journal entry for `history`. Older entries lack the new values."""
     return ", ".join(
-        f"{name} {_shown(name, value)} -> {_shown(name, new[name])}"
+        f"{name} {shown_value(name, value)} -> {shown_value(name, new[name])}"
         if name in new
-        else f"{name} was {_shown(name, value)}"
+        else f"{name} was {shown_value(name, value)}"
         for name, value in previous.items()
     )
 
@@ -155,7 +155,7 @@ def differences(left: str, right: str, rows: Sequence[ConfigDifference]) -> str:
     """A table of the configs that differ."""
     if not rows:
         return f"{left} and {right} have the same settings.\n"
-    table = [(row.name, _shown(row.name, row.left), _shown(row.name, row.right)) for row in rows]
+    table = [(row.name, shown_value(row.name, row.left), shown_value(row.name, row.right)) for row in rows]
     return table_text(("SETTING", left, right), table, spacious=True)
 
 
@@ -163,7 +163,7 @@ def _value(value: str | None) -> str:
     return "null" if value is None else value
 
 
-def _shown(name: str, value: object) -> str:
+def shown_value(name: str, value: object) -> str:
     if value is None:
         return "not set"
     text = java.number(value) if isinstance(value, float) else str(value) or '""'

@@ -12,8 +12,8 @@ from kcli.client.connection import properties
 from kcli.client.model import ConfigChange, ConfigEntry, ConfigResource
 from kcli.client.model.quotas import NewScram
 from kcli.commands.configs import plan
-from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities, ConfigsEdit
+from kcli.commands.configs.names import KINDS
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
 

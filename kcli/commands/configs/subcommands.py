@@ -14,8 +14,8 @@ from kcli.client.connection import contexts, properties, target
 from kcli.client.model import ConfigEntry, ConfigResource
 from kcli.command_line import options
 from kcli.commands.configs import alter, plan, render
-from kcli.commands.configs.describe import KINDS
 from kcli.commands.configs.entities import ConfigEntities
+from kcli.commands.configs.names import KINDS
 from kcli.commands.configs.resources import (
     ALTER,
     Configs,
@@ -95,7 +95,7 @@ def undo(admin: Admin, entry: str | None, dry_run: bool, yes: bool) -> Report:
 @click.command(
     cls=options.Tool,
     examples="kcli configs diff --topic orders --topic pays\nkcli configs diff --broker 0 --broker-defaults\n"
-    "kcli configs diff --topic orders --other-context staging",
+    "kcli configs diff --topic orders --other-context staging\nkcli configs diff --other-context staging",
     positional=options.Positional("--topic"),
 )
 @click.option("--topic", metavar="TOPIC", multiple=True, shell_complete=options.topic_names, help="A topic to compare.")
@@ -118,26 +118,33 @@ def diff(
     group: tuple[str, ...],
     other_context: str | None,
 ) -> Report:
-    """Show the configs that differ between two topics, brokers or groups."""
+    """Show the configs that differ between two topics, brokers or groups.
+
+    With only --other-context, compares all topics of the two clusters.
+    """
     entities = [
         *(("topics", name) for name in topic),
         *(("brokers", name) for name in broker),
         *([("brokers", "")] if broker_defaults else []),
         *(("groups", name) for name in group),
     ]
-    if len(entities) != 2 and not (other_context and len(entities) == 1):
+    if len(entities) != 2 and not (other_context and len(entities) < 2):
         raise UsageError(
-            "Specify two entities to compare, or one entity and --other-context",
+            "Specify two entities to compare, or --other-context",
             "Example: kcli configs diff --topic a --topic b",
         )
     plan.check_broker("brokers", broker)
-    left = entities[0]
-    right = entities[-1]
     with ExitStack() as stack:
         other_admin = admin
         if other_context is not None:
             open_admin = options.admin_factory()
             other_admin = stack.enter_context(open_admin(target.connection(None, None, context=other_context)))
+            if not entities:
+                from kcli.commands.configs.cluster_diff import diff_topics  # this module is imported for all actions
+
+                return diff_topics(admin, other_admin, other_context)
+        left = entities[0]
+        right = entities[-1]
         differences = plan.differences(_configs(admin, *left), _configs(other_admin, *right))
     labels = [render.owner_names(ConfigEntities((kind,), (name,))) for kind, name in (left, right)]
     if other_context is not None:

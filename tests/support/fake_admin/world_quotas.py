@@ -20,8 +20,8 @@ class QuotasWorld:
             entity: dict(values)
             for entity, values in self.quotas.items()
             if values
-            and {kind for kind, _ in entity} == set(entity_filter)
-            and all(entity_filter[kind] is True or entity_filter[kind] == name for kind, name in entity)
+            and (not entity_filter or {kind for kind, _ in entity} == set(entity_filter))
+            and all(entity_filter.get(kind, True) in (True, name) for kind, name in entity)
         }
 
     def alter_client_quotas(
