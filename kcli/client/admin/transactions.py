@@ -42,9 +42,9 @@ def list_transactions(
             for entry in response.transaction_states
         ]
 
-    return tuple(
-        sorted(entry for entries in kafka.at_all_brokers(send, TRANSACTION, missing).values() for entry in entries)
-    )
+    listed = [entry for entries in kafka.at_all_brokers(send, TRANSACTION, missing).values() for entry in entries]
+    kafka.remember_coordinators(TRANSACTION, {entry.id: entry.coordinator for entry in listed})
+    return tuple(sorted(listed))
 
 
 def describe_transactions(kafka: Routing, ids: Collection[str]) -> Mapping[str, Transaction | BrokerError]:
