@@ -49,6 +49,7 @@ class Kind(NamedTuple):
     with_unit formats a number for a terminal. In a pipe, numbers have no units
     is_name   a cell is never wrapped, and its case matters
     ascends   the lowest value is sorted first
+    is_list   a cell has several names, and is wrapped between them
     """
 
     example: str
@@ -56,6 +57,7 @@ class Kind(NamedTuple):
     with_unit: Callable[[Any], str] | None = None
     is_name: bool = False
     ascends: bool = False
+    is_list: bool = False
 
 
 def _parse_count(text: str) -> float:
@@ -71,6 +73,7 @@ def _format_rate(records: float) -> str:
 
 
 NAME = Kind("'shop.*'", is_name=True, ascends=True)
+NAMES = NAME._replace(is_list=True)
 TEXT = Kind("'*text*'", ascends=True)
 ID = Kind("3", int, ascends=True)
 COUNT = Kind("500 or 20k", _parse_count)
@@ -89,6 +92,7 @@ class Column[Row](NamedTuple):
     is_default      it is shown unless --columns selects others
     hides_if_empty  it is left out if no row has a value, unless the user has asked for it
     words           the cells of a numeric column that are words, which --where accepts with = and !=
+    heading         another heading, which programs know
     """
 
     name: str
@@ -100,6 +104,7 @@ class Column[Row](NamedTuple):
     is_default: bool = True
     hides_if_empty: bool = False
     words: Collection[str] = ()
+    heading: str | None = None
 
     def cell(self, row: Row) -> str:
         text = self.text(row) if self.text else None

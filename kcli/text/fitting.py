@@ -66,7 +66,8 @@ def draw[Row](columns: Sequence[Column[Row]], rows: Sequence[Row]) -> list[str]:
         cells = [column.cell(row) if terminal is None else printable(column.cell(row)) for row in rows]
         if any(cells) or not column.hides_if_empty:
             is_number = column.kind.parse is not None
-            table.append(_Cells(column.name.upper(), cells, column.priority, is_number, column.kind.is_name))
+            is_name = column.kind.is_name and not column.kind.is_list
+            table.append(_Cells(column.heading or column.name.upper(), cells, column.priority, is_number, is_name))
     if terminal is None:
         return _tabulated(table, [*zip(*(column.cells for column in table), strict=True)])
     good_widths = [column.good_width(terminal) for column in table]
