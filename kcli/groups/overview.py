@@ -2,15 +2,20 @@
 
 from collections.abc import Mapping, Sequence
 
+from kcli.changes.optional_reads import Unknown
 from kcli.client.admin import Admin
 from kcli.client.model import item_errors
-from kcli.client.model.groups import GroupListing
+from kcli.client.model.groups import Group, GroupListing
 from kcli.groups import lookup, positions
 from kcli.groups.options import DescribeRequest
+from kcli.groups.plan.positions import PartitionRow
 from kcli.groups.render import overview as render
+from kcli.groups.render.group_list import NO_GROUPS
 from kcli.groups.render.overview import GroupOverview
+from kcli.list_view import Reads
 from kcli.presentation import Presentation
 from kcli.report import Report
+from kcli.text.tables import is_on_terminal
 from kcli_protocol.errors import ErrorCode
 
 OFFSETS = "offsets"
@@ -40,15 +45,23 @@ def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.F
     groups = lookup.require_any(admin, positions.describe_groups(admin, types), failed)
     rows = {}
     if view == OFFSETS:
-        members = {name: group.members for name, group in groups.items()}
-        offsets = positions.read_offsets(admin, groups.values(), failed)
-        rows = positions.read_partition_rows(admin, members, offsets, failed)
+        rows = _partition_rows(admin, groups, failed)
+    elif view == MEMBERS and is_on_terminal():
+        admin.lend_connections()
+        known = Reads(admin).start(lambda admin: _partition_rows(admin, groups, {}))()
+        rows = {} if isinstance(known, Unknown) else known
     overviews = [GroupOverview(group, rows.get(name)) for name, group in groups.items() if name not in failed]
-    text = render.descriptions(overviews, with_members=view == MEMBERS) if overviews or failed else render.NO_GROUPS
+    text = render.descriptions(overviews, with_assignments=view == MEMBERS) if overviews or failed else NO_GROUPS
     data = {"groups": [*map(render.overview_data, overviews)], "failed": item_errors.errors_data(failed)}
     # As in Kafka's tool, a partition without a leader is not a failure. Its row says "no leader".
     failures = {item: error for item, error in failed.items() if error.code != ErrorCode.LEADER_NOT_AVAILABLE}
     return Report(text, data, item_errors.error_lines(failures), alarms=render.ALARMS)
+
+
+def _partition_rows(admin: Admin, groups: Mapping[str, Group], failed: lookup.Failed) -> dict[str, list[PartitionRow]]:
+    members = {name: group.members for name, group in groups.items()}
+    offsets = positions.read_offsets(admin, groups.values(), failed)
+    return positions.read_partition_rows(admin, members, offsets, failed)
 
 
 def types_of_groups(listed: Sequence[GroupListing], names: Sequence[str]) -> dict[str, str]:

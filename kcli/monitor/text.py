@@ -2,20 +2,29 @@
 
 from collections.abc import Iterable, Sequence
 from textwrap import wrap
+from typing import NamedTuple
 
 from kcli.client.model.groups import GroupLag
 from kcli.doctor import render as doctor
 from kcli.groups.render import lag
-from kcli.groups.render.lag import Window
 from kcli.monitor import health_summary, rates
 from kcli.monitor.rates import total
 from kcli.monitor.state import ClusterState, DoctorResult, Poll
 from kcli.monitor.traffic import TrafficRates
 from kcli.report import printable
+from kcli.text.tables import on_terminal, table_lines, table_width, text_width
 from kcli.text.units import format_size
 
 MAX_GROUPS = 10
+MIN_NAME_WIDTH = 12
 NO_COORDINATOR = "a coordinator does not respond"
+
+
+class Window(NamedTuple):
+    """The size of a terminal. `lines` is None if the height is unlimited because the user can scroll."""
+
+    columns: int
+    lines: int | None
 
 
 def state_text(
@@ -38,7 +47,7 @@ def state_text(
     parts = [
         headline,
         _numbers(state),
-        groups_table(lagging, Window(columns, None) if columns else None).splitlines() if lagging else [],
+        groups_table(lagging, columns) if lagging else [],
         details,
     ]
     return "\n\n".join("\n".join(part) for part in parts if part) + "\n"
@@ -85,9 +94,26 @@ def wrapped(lines: Sequence[str], window: Window) -> list[str]:
     ]
 
 
-def groups_table(groups: Iterable[GroupLag], window: Window | None = None) -> str:
-    """Format the lag of consumer groups as the table that `kcli lag` prints."""
-    return lag.groups([group._replace(group=printable(group.group)) for group in groups], window)
+def groups_table(groups: Iterable[GroupLag], width: int | None) -> list[str]:
+    """Return the table of `kcli lag` with one line for each group, so that a cursor can select it."""
+    columns = [column for column in lag.GROUPS.columns if column.is_default]
+    with on_terminal(None):
+        rows = [[column.name.upper() for column in columns]]
+        rows += [[printable(column.cell(group)) for column in columns] for group in groups]
+        if width:
+            name_width = max(MIN_NAME_WIDTH, width - table_width([["", *row[1:]] for row in rows]))
+            rows = [[shortened(name, name_width), *cells] for name, *cells in rows]
+        return table_lines(None, rows, right=range(2, len(columns)))
+
+
+def shortened(name: str, width: int) -> str:
+    """Leave out the middle of a name that is wider than `width`, because similar names usually differ at their ends."""
+    text = name
+    kept = min(len(name), width - 1)
+    while text_width(text) > width:
+        text = f"{name[: kept // 2]}…{name[len(name) - (kept + 1) // 2 :]}"
+        kept -= 1
+    return text
 
 
 def format_bytes(number: float | None) -> str:

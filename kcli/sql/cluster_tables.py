@@ -57,7 +57,7 @@ def _groups(admin: Admin, failed: Failed) -> Rows:
 
 
 def _lag(admin: Admin, failed: Failed) -> Rows:
-    polled = lag.poll(admin, (), lambda topic: True)
+    polled = lag.poll(admin)
     lags = lag.lags(admin, polled, None)
     if note := unreadable_topics(lags, polled.failed):
         print_message(note)

@@ -8,6 +8,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.list_options import LIST_OPTIONS, list_options
 from kcli.command_line.option_types import ListOf, OptionType
 from kcli.command_line.options import GivenOptions
 from kcli.commands.consumer_groups.subcommands import SUBCOMMANDS
@@ -86,6 +87,7 @@ NO_EXECUTE = (
 )
 SPELLINGS = options.Spellings(
     lists_by_default=True,
+    listing_options=LIST_OPTIONS,
     old={"--new-consumer": None},
     hints={"--to": "For the new position: --to-earliest, --to-latest, --to-offset N or --to-datetime TIME"},
 )
@@ -164,6 +166,7 @@ def _check_reset(given_options: GivenOptions) -> None:
 @shared.export
 @shared.scenarios
 @options.yes
+@list_options("kcli.groups.render.group_list:GROUPS")
 @options.output
 @group_connection
 @options.dispatched

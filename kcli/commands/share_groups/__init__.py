@@ -9,6 +9,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.list_options import LIST_OPTIONS, list_options
 from kcli.command_line.options import GivenOptions
 from kcli.commands.share_groups import subcommands
 from kcli.errors import Failure, UsageError
@@ -131,7 +132,7 @@ def _require_one_of(given: GivenOptions, names: Sequence[str]) -> None:
     subcommands=subcommands.SUBCOMMANDS,
     examples=EXAMPLES,
     positional=options.Positional("--group"),
-    spellings=options.Spellings(lists_by_default=True),
+    spellings=options.Spellings(lists_by_default=True, listing_options=LIST_OPTIONS),
     check=check_usage,
     kafka=options.KafkaTool(
         purpose="This tool helps to list, describe, delete and manage the offsets of share groups.",
@@ -151,6 +152,7 @@ def _require_one_of(given: GivenOptions, names: Sequence[str]) -> None:
 @shared.export
 @shared.scenarios_of_share_groups
 @options.yes
+@list_options("kcli.groups.render.group_list:GROUPS")
 @options.output
 @group_connection
 @options.dispatched

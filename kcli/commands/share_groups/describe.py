@@ -18,7 +18,7 @@ Starts = Mapping[TopicPartition, ShareStart | None]
 
 
 def list_groups(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
-    return list_by_state(admin, lookup.SHARE, request.state, presentation)
+    return list_by_state(admin, lookup.SHARE, request, presentation)
 
 
 def describe(admin: Admin, request: DescribeRequest, presentation: Presentation) -> Report:

@@ -8,6 +8,7 @@ import click
 
 from kcli.client.admin import Admin
 from kcli.command_line import options
+from kcli.command_line.list_options import LIST_OPTIONS, list_options
 from kcli.command_line.options import GivenOptions
 from kcli.errors import UsageError
 from kcli.groups import lookup
@@ -142,7 +143,7 @@ def _check_internal(given: GivenOptions) -> None:
     actions=ACTIONS,
     examples=EXAMPLES,
     positional=options.Positional("--group"),
-    spellings=options.Spellings(lists_by_default=True),
+    spellings=options.Spellings(lists_by_default=True, listing_options=LIST_OPTIONS),
     check=check_usage,
     kafka=options.KafkaTool(
         purpose="This tool helps to list, describe, delete and manage the offsets of streams groups.",
@@ -180,6 +181,7 @@ def _check_internal(given: GivenOptions) -> None:
 @click.option(f"--{ALL_INTERNAL}", is_flag=True, help="Also delete all internal topics of the application.")
 @shared.scenarios
 @options.yes
+@list_options("kcli.groups.render.group_list:GROUPS")
 @options.output
 @group_connection
 @options.dispatched

@@ -17,7 +17,7 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
 
 def list_groups(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
-    return list_by_state(admin, lookup.STREAMS, request.state, presentation)
+    return list_by_state(admin, lookup.STREAMS, request, presentation)
 
 
 def describe(admin: Admin, request: DescribeRequest, presentation: Presentation) -> Report:

@@ -1,15 +1,18 @@
 """Selects groups by name or regular expression."""
 
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 
 from kcli.errors import Failure
-from kcli.text.patterns import WILDCARD_ADVICE, compile_pattern, has_shell_wildcard
+from kcli.text.patterns import compile_pattern, wildcard_advice
 from kcli.topics.plan.selection import topic_matcher
+from kcli_protocol.errors import ErrorCode
 
 # Characters of regular expressions, which are rare in the names of groups.
 EXPRESSION = re.compile(r"[*+?|^$\\()\[\]{}]")
+# Brokers deny a name that no ACL covers, whether or not the group exists.
+NO_SUCH_GROUP = (ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.GROUP_AUTHORIZATION_FAILED)
 
 
 def select_groups(names: Sequence[str], group_ids: Sequence[str]) -> list[str]:
@@ -35,8 +38,3 @@ def _matching_groups(expression: str, group_ids: Sequence[str]) -> list[str]:
     except Failure as failure:
         failure.advice = wildcard_advice([expression])
         raise
-
-
-def wildcard_advice(expressions: Iterable[str]) -> str | None:
-    """Explain a shell's wildcard. It can select a wrong group: `billing-*` matches `billing`, but not `billing-eu`."""
-    return WILDCARD_ADVICE if any(map(has_shell_wildcard, expressions)) else None

@@ -65,9 +65,9 @@ def _known_lag(row: PartitionRow) -> int | None:
     return row.lag if row.lag >= 0 else None
 
 
-def topics_of(members: Iterable[GroupMember], offsets: GroupOffsets) -> list[str]:
+def topics_of(members: Iterable[GroupMember], offsets: GroupOffsets) -> tuple[str, ...]:
     """Return the sorted topics in which a group has an offset or an assigned partition."""
-    return sorted(by_topic(assigned_partitions(members).union(offsets)))
+    return tuple(sorted(by_topic(assigned_partitions(members).union(offsets))))
 
 
 def partition_rows(members: Sequence[GroupMember], offsets: GroupOffsets, logs: Logs) -> list[PartitionRow]:

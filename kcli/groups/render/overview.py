@@ -1,50 +1,61 @@
-"""kcli's own view of groups, which is the same for all their types: a summary, and a table of partitions or members."""
+"""kcli's own view of a group of any type: a summary, and tables of its members, topics and partitions."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.client.model.groups import CONSUMER_PROTOCOL, SHARE_TYPE, Group, GroupListing, GroupMember
+from kcli.client.model.groups import SHARE_TYPE, Group, GroupMember
 from kcli.groups.plan.positions import PartitionRow, total_lag
+from kcli.groups.render.group_list import lag_value
 from kcli.report import printable
-from kcli.text.tables import is_on_terminal, labelled_lines, table_lines, table_text
+from kcli.text.columns import COUNT, ID, NAME, NAMES, Column
+from kcli.text.fitting import draw
+from kcli.text.tables import is_on_terminal, labelled_lines
 from kcli.text.units import count_of
 
-NO_GROUPS = "No groups are visible to this user.\n"
 NO_LEADER = "no leader"
 UNASSIGNED = "unassigned"
 BEYOND_END = "beyond the end"
 DIVERGED = "log diverged"
 DELETED = "already deleted"
 ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END, DIVERGED, DELETED)
-MISSING = "-"
 
 
 class GroupOverview(NamedTuple):
-    """A group with its positions in partitions. `partitions` is None if offsets were not requested."""
+    """A group with its positions in partitions. `partitions` is None if offsets were not read."""
 
     group: Group
     partitions: Sequence[PartitionRow] | None
 
 
-def listing(groups: Sequence[GroupListing], *, is_filtered: bool) -> str:
-    """A row for each group. The protocol is shown where the type does not imply it, as for Kafka Connect."""
-    if not groups:
-        return "No visible group matches these options.\n" if is_filtered else NO_GROUPS
-    rows = [(group.id, _type_and_protocol(group), group.state) for group in groups]
-    return table_text(("GROUP", "TYPE", "STATE"), rows)
+class MemberRow(NamedTuple):
+    """A member with the group's positions in its partitions; None if they are unknown."""
+
+    member: GroupMember
+    partitions: Sequence[PartitionRow] | None
 
 
-def descriptions(overviews: Iterable[GroupOverview], *, with_members: bool) -> str:
+CLIENT = Column[MemberRow]("client", lambda row: row.member.client, NAME)
+HOST = Column[MemberRow]("host", lambda row: row.member.address, NAME)
+MEMBER_LAG = Column[MemberRow]("lag", lambda row: lag_value(row.partitions), COUNT)
+MEMBER_ID = Column[MemberRow]("member-id", lambda row: row.member.id, NAME, priority=1)
+
+
+def descriptions(overviews: Iterable[GroupOverview], *, with_assignments: bool) -> str:
+    """Describe groups. `with_assignments` shows the partitions of each member, instead of a row for each partition."""
     sections = []
     for group, partitions in overviews:
         sections.append(_summary(group, partitions))
-        if with_members and group.members:
-            sections.append(_member_table(group.members))
-        elif partitions is not None:
-            sections.append(
-                _partition_table(group, partitions) if partitions else ["No offsets are visible to this user."]
-            )
+        if with_assignments:
+            sections += [_assignment_table(group, partitions)] if group.members else []
+            continue
+        if partitions is None:
+            continue
+        if is_on_terminal() and group.members:
+            sections.append(_member_table(group, partitions))
+        if is_on_terminal() and 1 < len(topics := _by_topic(partitions)) < len(partitions):
+            sections.append(_topic_table(topics))
+        sections.append(_partition_table(group, partitions) if partitions else ["No offsets are visible to this user."])
     return "\n".join("\n".join(lines) + "\n" for lines in sections)
 
 
@@ -83,11 +94,6 @@ def overview_data(overview: GroupOverview) -> dict[str, object]:
     return data
 
 
-def _type_and_protocol(group: GroupListing) -> str:
-    is_implied = group.protocol in ("", CONSUMER_PROTOCOL, group.type.lower())
-    return group.type if is_implied else f"{group.type} ({group.protocol})"
-
-
 def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[str]:
     facts = [group.state, count_of(len(group.members), "member") if group.members else "no members"]
     rows = partitions or ()
@@ -102,21 +108,71 @@ def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[st
     return [line for text in texts for line in labelled_lines("", printable(text) if is_on_terminal() else text)]
 
 
-def _partition_table(group: Group, partitions: Sequence[PartitionRow]) -> list[str]:
-    headings = ["TOPIC", "PARTITION", "START" if group.type == SHARE_TYPE else "COMMITTED", "END", "LAG"]
-    rows = [
-        [row.topic_partition.topic, str(row.topic_partition.partition), *map(_number, (row.offset, row.end, row.lag))]
-        for row in partitions
+def _member_table(group: Group, partitions: Sequence[PartitionRow]) -> list[str]:
+    """The members, the largest lag first. Their long IDs are shown only if nothing else tells them apart."""
+    rows = sorted(_member_rows(group, partitions), key=lambda row: -(total_lag(row.partitions or ()).offsets or 0))
+    columns: list[Column[MemberRow]] = [
+        CLIENT,
+        HOST,
+        Column("partitions", lambda row: len(row.member.assignment), COUNT, priority=2),
+        MEMBER_LAG,
     ]
-    optional_columns = {
-        "CLIENT": [", ".join(member.client for member in row.members) for row in partitions],
-        "STATUS": [_status(group, row) for row in partitions],
-    }
-    for heading, cells in optional_columns.items():
-        if any(cells):
-            headings.append(heading)
-            rows = [[*row, cell] for row, cell in zip(rows, cells, strict=True)]
-    return table_lines(headings, rows, right=range(1, 5))
+    are_distinct = len({(member.client, member.host) for member in group.members}) == len(group.members)
+    return draw(columns if are_distinct else [*columns, MEMBER_ID], rows)
+
+
+def _assignment_table(group: Group, partitions: Sequence[PartitionRow] | None) -> list[str]:
+    assignment = Column[MemberRow]("partitions", lambda row: _assignment(row.member.assignment))
+    lag = [MEMBER_LAG] if is_on_terminal() else []
+    return draw([CLIENT, HOST, *lag, assignment, MEMBER_ID], _member_rows(group, partitions))
+
+
+def _member_rows(group: Group, partitions: Sequence[PartitionRow] | None) -> list[MemberRow]:
+    members = sorted(group.members, key=lambda member: (member.client_id, member.id))
+    if partitions is None:
+        return [MemberRow(member, None) for member in members]
+    rows = {row.topic_partition: row for row in partitions}
+    return [MemberRow(member, [rows[partition] for partition in member.assignment]) for member in members]
+
+
+def _by_topic(partitions: Iterable[PartitionRow]) -> dict[str, list[PartitionRow]]:
+    topics: dict[str, list[PartitionRow]] = {}
+    for row in partitions:
+        topics.setdefault(row.topic_partition.topic, []).append(row)
+    return topics
+
+
+def _topic_table(topics: Mapping[str, Sequence[PartitionRow]]) -> list[str]:
+    columns: list[Column[str]] = [
+        Column("topic", lambda topic: topic, NAME),
+        Column("partitions", lambda topic: len(topics[topic]), COUNT, priority=1),
+        Column("lag", lambda topic: lag_value(topics[topic]), COUNT),
+    ]
+    return draw(columns, [*topics])
+
+
+def _partition_table(group: Group, partitions: Sequence[PartitionRow]) -> list[str]:
+    columns: list[Column[PartitionRow]] = [
+        Column("topic", lambda row: row.topic_partition.topic, NAME),
+        Column("partition", lambda row: row.topic_partition.partition, ID),
+        Column("start" if group.type == SHARE_TYPE else "committed", lambda row: row.offset, COUNT, priority=3),
+        Column("end", lambda row: row.end, COUNT, priority=2),
+        Column("lag", lambda row: row.lag, COUNT),
+        Column(
+            "client",
+            lambda row: ", ".join(member.client for member in row.members),
+            NAMES,
+            priority=1,
+            hides_if_empty=True,
+        ),
+        Column("host", _hosts, NAMES, priority=4, hides_if_empty=True),
+        Column("status", lambda row: _status(group, row), hides_if_empty=True),
+    ]
+    return draw([column for column in columns if column.name != "host" or is_on_terminal()], partitions)
+
+
+def _hosts(row: PartitionRow) -> tuple[str, ...]:
+    return tuple(dict.fromkeys(member.address for member in row.members))
 
 
 def _status(group: Group, row: PartitionRow) -> str:
@@ -132,21 +188,9 @@ def _status(group: Group, row: PartitionRow) -> str:
     return ", ".join(statuses)
 
 
-def _member_table(members: Iterable[GroupMember]) -> list[str]:
-    rows = [
-        (member.client, member.address, _assignment(member.assignment), member.id)
-        for member in sorted(members, key=lambda member: (member.client_id, member.id))
-    ]
-    return table_lines(("CLIENT", "HOST", "PARTITIONS", "MEMBER-ID"), rows, optional=[3])
-
-
 def _assignment(partitions: Iterable[TopicPartition]) -> str:
     """Format partitions in the syntax of --topic, such as "orders:0,1 pays:2"."""
     indexes: dict[str, list[str]] = {}
     for topic, index in sorted(partitions):
         indexes.setdefault(topic, []).append(str(index))
-    return " ".join(f"{topic}:{','.join(numbers)}" for topic, numbers in indexes.items()) or MISSING
-
-
-def _number(number: int | None) -> str:
-    return MISSING if number is None else str(number)
+    return " ".join(f"{topic}:{','.join(numbers)}" for topic, numbers in indexes.items())

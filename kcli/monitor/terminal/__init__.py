@@ -12,7 +12,7 @@ from prompt_toolkit.layout import HSplit, Layout, Window
 from prompt_toolkit.layout.controls import FormattedTextControl
 
 from kcli.files import user_directories
-from kcli.groups.render import lag
+from kcli.monitor import text
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
@@ -51,9 +51,9 @@ def show(cluster: MonitoredCluster, interval_s: float) -> None:
             raise poll_loop.bug
 
 
-def _window() -> lag.Window:
+def _window() -> text.Window:
     size = get_app().output.get_size()
-    return lag.Window(size.columns, max(1, size.rows - BAR_LINES))
+    return text.Window(size.columns, max(1, size.rows - BAR_LINES))
 
 
 def _body(screen: Screen) -> StyleAndTextTuples:

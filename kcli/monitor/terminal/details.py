@@ -5,12 +5,13 @@ from collections.abc import Sequence
 
 from kcli.client.model.groups import GroupLag
 from kcli.groups.render import lag
-from kcli.groups.render.lag import Window
 from kcli.monitor import text
 from kcli.monitor.json_output import Row
 from kcli.monitor.state import ClusterState
+from kcli.monitor.text import Window
 from kcli.report import printable
-from kcli.text.tables import table_lines
+from kcli.text.fitting import draw
+from kcli.text.tables import on_terminal, table_lines
 
 # The characters of a key and a value in the list of records.
 MAX_KEY = 20
@@ -26,15 +27,21 @@ def group(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]
         for member in (described.members if described else ())
     ]
     no_members = "It has no members." if described else "Its members are unknown."
-    unlimited = window._replace(lines=None)
-    shown = group_lag._replace(group=printable(group_lag.group))
     return [
-        *text.groups_table([group_lag], unlimited).splitlines(),
+        *text.groups_table([group_lag], window.columns),
         "",
-        *lag.partitions([shown], _local_time, unlimited).splitlines(),
+        *_partitions(state, group_lag, window),
         "",
         *text.wrapped(["MEMBERS", *map(printable, members)] if members else [no_members], window),
     ]
+
+
+def _partitions(state: ClusterState, group_lag: GroupLag, window: Window) -> list[str]:
+    columns = {column.name: column for column in lag.PARTITIONS.columns if column.is_default}
+    del columns["group"]
+    columns["unread-since"] = columns["unread-since"]._replace(text=lambda row: _local_time(row.partition.since_ms))
+    with on_terminal(window.columns):
+        return draw([*columns.values()], lag.partition_rows([group_lag], state.poll.groups))
 
 
 def records(rows: Sequence[Row]) -> list[str]:

@@ -5,7 +5,6 @@ from collections.abc import Callable, Sequence
 from functools import partial
 
 from kcli.client.model.groups import GroupLag
-from kcli.groups.render.lag import Window
 from kcli.monitor import text
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
@@ -13,6 +12,7 @@ from kcli.monitor.records.selection import LIVE, NEWEST, Selection
 from kcli.monitor.state import ClusterState
 from kcli.monitor.terminal import details, views
 from kcli.monitor.terminal.record_feed import RecordFeed
+from kcli.monitor.text import Window
 from kcli.report import printable
 
 VIEWS = OVERVIEW, BROKERS, TOPICS, GROUPS, FINDINGS, RECORDS = (
@@ -173,7 +173,7 @@ class Screen:
             OVERVIEW: lambda: views.overview(state, doctor_result, options, window),
             BROKERS: lambda: views.brokers(state),
             TOPICS: lambda: views.topics(state, self._topic_names(state), window),
-            GROUPS: lambda: text.groups_table(self._groups(state), window._replace(lines=None)).splitlines(),
+            GROUPS: lambda: text.groups_table(self._groups(state), window.columns),
             FINDINGS: lambda: views.findings(doctor_result, options, window),
             RECORDS: self.records.lines,
         }

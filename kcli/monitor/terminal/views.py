@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from kcli.doctor import render as doctor
 from kcli.groups.render import lag
-from kcli.groups.render.lag import Window
 from kcli.monitor import health_summary, json_output, text
 from kcli.monitor.rates import total
 from kcli.monitor.state import ClusterState, DoctorResult
+from kcli.monitor.text import Window
 from kcli.text.tables import table_lines
 
 MAX_FINDING_LINES = 6  # on the overview
@@ -25,7 +25,7 @@ def overview(
     lines = [*text.wrapped(headline, window), *_cut(finding, MAX_FINDING_LINES, "view 5 has all findings")]
     lines += ["", *text.traffic_lines(state), ""]
     left = (window.lines or 0) - len(lines) - 1
-    group_lines = text.groups_table(state.groups, window._replace(lines=None)).splitlines() if state.groups else []
+    group_lines = text.groups_table(state.groups, window.columns) if state.groups else []
     broker_lines = _cut(brokers(state), max(left // 2, left - len(group_lines)), "view 2 has all brokers")
     return [*lines, *broker_lines, "", *_cut(group_lines, left - len(broker_lines), "view 4 has all groups")]
 
@@ -59,7 +59,7 @@ def topics(state: ClusterState, names: Sequence[str], window: Window) -> list[st
         )
         rows.append(
             (
-                name if len(name) <= width else f"{name[: width // 2 - 1]}…{name[-(width // 2) :]}",
+                text.shortened(name, width),
                 f"{_count(in_sync)} of {len(partitions)}",
                 _count(rates.records),
                 text.format_bytes(rates.size),

@@ -5,7 +5,6 @@ import pytest
 from kcli.client.connection import Connection
 from kcli.client.model.nodes import Quorum, QuorumReplica
 from kcli.errors import BrokerError, Unreachable
-from kcli.groups.render.lag import Window
 from kcli.monitor import json_output, samples, text
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.changes import find_changes
@@ -15,6 +14,7 @@ from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.samples import Series
 from kcli.monitor.terminal import views
+from kcli.monitor.text import Window
 from kcli_protocol.errors import ErrorCode
 from tests.support.fake_admin.world import Script
 from tests.unit.kcli.monitor.polls import poll, state_after

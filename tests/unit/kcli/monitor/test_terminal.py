@@ -3,13 +3,13 @@
 import pytest
 
 from kcli.client.connection import Connection
-from kcli.groups.render.lag import Window
 from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.records.rows import RecordRows
 from kcli.monitor.terminal import details
 from kcli.monitor.terminal.screen import VIEWS, Screen
+from kcli.monitor.text import Window
 from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.serialization.decoder import RecordDecoder
 from kcli_protocol.records.batch import Record
@@ -72,9 +72,9 @@ def test_a_group_is_opened_and_closed(screen: Screen) -> None:
     screen.show_view("Groups")
     screen.move(lines=2)
     screen.open_row()
-    assert [line.split()[:6] for line in lines(screen)[4:6]] == [
-        ["group-12", "orders", "1", "-", "-", "-"],
-        ["group-12", "orders", "0", "12", "100", "88"],
+    assert [line.split()[:5] for line in lines(screen)[4:6]] == [
+        ["orders", "1", "-", "?", "?"],
+        ["orders", "0", "12", "100", "88"],
     ]
     assert lines(screen)[-1] == "It has no members."
     assert max(map(len, lines(screen))) <= WINDOW.columns

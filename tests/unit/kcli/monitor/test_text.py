@@ -1,5 +1,4 @@
-from kcli.groups.render.lag import Window
-from kcli.monitor.text import groups_table, state_text
+from kcli.monitor.text import Window, groups_table, state_text
 from tests.unit.kcli.monitor.polls import state_after
 
 ORDERS = "broker 1\ntopic orders 1:1:1\nlog orders 0 0 100 1 1\n"
