@@ -208,7 +208,9 @@ def translate_guesses(
     if words[:2] in (["reset", "offset"], ["reset", "offsets"]) and _has_name(words[2:]):
         words = _reset_offsets(words[2], words[3:])
     if words[0] == "groups" and _has_name(words[1:]) and not _has_name(words[2:]) and not is_declared(words[:2]):
-        words.insert(1, "describe")
+        from kcli.command_line.list_options import has_list_option  # not for --help
+
+        words.insert(1, "list" if has_list_option(words) else "describe")
     words = next(filter(None, (_rewritten(words, line) for line in LINES if line.startswith(words[0]))), words)
     return [*words, *leading] if words[0] in commands or not leading else [*args]
 

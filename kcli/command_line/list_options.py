@@ -1,6 +1,7 @@
 """The options that all lists share: --columns, --sort, --where and --watch. `kcli/list_view` applies them."""
 
 import importlib
+from collections.abc import Iterable
 from typing import NamedTuple
 
 import click
@@ -19,6 +20,10 @@ class ListOptions(NamedTuple):
     @property
     def is_given(self) -> bool:
         return bool(self.columns or self.sort is not None or self.where or self.watch)
+
+
+def has_list_option(words: Iterable[str]) -> bool:
+    return any(word.partition("=")[0] in LIST_OPTIONS for word in words)
 
 
 def list_options(*listings: str, configs: str | None = None) -> Decorator:

@@ -9,7 +9,7 @@ from kcli.client.model.groups import GroupListing
 from kcli.command_line.list_options import ListOptions
 from kcli.groups import positions
 from kcli.groups.lookup import Failed
-from kcli.groups.plan.patterns import select_groups
+from kcli.groups.plan.patterns import select_listed
 from kcli.groups.plan.positions import topics_of
 from kcli.groups.render import group_list as render
 from kcli.groups.render.group_list import GroupRow
@@ -17,7 +17,6 @@ from kcli.list_view import ListView, show_list
 from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.text.joining import join_lines
-from kcli.text.patterns import match_names, wildcard_advice
 
 
 def show_groups(
@@ -39,23 +38,14 @@ def show_groups(
     def report(view: ListView[GroupRow]) -> Report:
         failed: Failed = {}
         groups = {group.id: group for group in list_groups(failed)}
-        heading: list[str] = []
-        advice = None
-        if names and view.matches_loosely:
-            match = match_names(names, groups, or_substring=True)
-            selected, heading = match.names, match.heading("Groups")
-        elif names:
-            selected = [name for name in select_groups(names, [*groups]) if name in groups]
-            advice = wildcard_advice(name for name in names if name not in groups)
-        else:
-            selected = [*groups]
-        rows = view.select(_read_rows(admin, view, [groups[name] for name in selected], failed))
+        match, advice = select_listed(names, [*groups], matches_loosely=view.matches_loosely)
+        rows = view.select(_read_rows(admin, view, [groups[name] for name in match.names], failed))
         result = plain_report(rows, failed)._replace(failures=item_errors.error_lines(failed), advice=advice)
         if not view.is_table:
             return result
         if not rows and presentation.is_terminal:
             return result._replace(text=render.NO_MATCH if is_filtered or names or options.where else render.NO_GROUPS)
-        return result._replace(text=join_lines([*heading, *view.table(rows)]))
+        return result._replace(text=join_lines([*match.heading("Groups"), *view.table(rows)]))
 
     return show_list(admin, render.GROUPS, options, presentation, report)
 

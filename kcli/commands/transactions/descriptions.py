@@ -3,19 +3,38 @@
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition, item_errors
+from kcli.client.model import TopicPartition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
+from kcli.command_line.list_options import ListOptions, list_options
 from kcli.command_line.option_types import Duration
 from kcli.commands.transactions import render
-from kcli.commands.transactions.queries import IDS, Failed, explain_failure, producers_of
+from kcli.commands.transactions.queries import explain_failure, producers_of
 from kcli.errors import BrokerError
-from kcli.groups.plan.groups import incomplete_list_errors as why_missing
+from kcli.groups.plan.patterns import EXPRESSION
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli_protocol.errors import ErrorCode
 
+# Brokers deny an ID that no ACL covers, whether or not it exists.
+NO_SUCH_ID = (ErrorCode.TRANSACTIONAL_ID_NOT_FOUND, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+LIST_EXAMPLES = """
+    kcli transactions
+    kcli transactions list 'payments*' --where 'open-for>1m'
+    kcli transactions list --duration-filter 60000
+"""
 
-@click.command("list", cls=argparse4j.Tool, examples="kcli transactions list --duration-filter 60000")
+
+@click.command(
+    "list",
+    cls=argparse4j.Tool,
+    examples=LIST_EXAMPLES,
+    positional=options.Positional("--name", name="ID"),
+    spellings=options.Spellings(added=("--name",)),
+)
+@click.option(
+    "--name", metavar="ID", multiple=True, help="Only transactional IDs with this name or pattern; repeatable."
+)
 @click.option(
     "--duration-filter",
     type=Duration("ms"),
@@ -25,19 +44,27 @@ from kcli_protocol.errors import ErrorCode
 @click.option(
     "--transactional-id-pattern", metavar="REGEX", help="Only transactional IDs that match this regular expression."
 )
+@list_options("kcli.commands.transactions.views:TRANSACTIONS")
 @argparse4j.connection
 @options.output
-def list_(admin: Admin, controllers: bool, duration_filter: int, transactional_id_pattern: str | None) -> Report:
-    """List the transactional IDs of all coordinators."""
-    with explain_failure("list transactions"):
-        missing: Failed = {}
-        transactions = admin.list_transactions(
-            missing, longer_than_ms=duration_filter, pattern=transactional_id_pattern
-        )
-    failed = why_missing(missing, IDS)
-    return Report(
-        render.listing(transactions), render.listing_data(transactions, failed), item_errors.error_lines(failed)
-    )
+@options.presented
+@options.gathered(listing=ListOptions)
+def list_(
+    presentation: Presentation,
+    admin: Admin,
+    controllers: bool,
+    name: tuple[str, ...],
+    duration_filter: int,
+    transactional_id_pattern: str | None,
+    listing: ListOptions,
+) -> Report:
+    """List the transactional IDs of all coordinators.
+
+    The columns are transactional-id, state, open-for, producer-id, coordinator, topics and timeout.
+    """
+    from kcli.commands.transactions.listing import ListRequest, list_transactions  # the other subcommands draw no list
+
+    return list_transactions(admin, ListRequest(name, listing, duration_filter, transactional_id_pattern), presentation)
 
 
 @click.command(
@@ -48,11 +75,16 @@ def list_(admin: Admin, controllers: bool, duration_filter: int, transactional_i
 @click.option("--transactional-id", metavar="ID", required=True, help="The transactional ID.")
 @argparse4j.connection
 @options.output
-def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
+@options.presented
+def describe(presentation: Presentation, admin: Admin, controllers: bool, transactional_id: str) -> Report:
     """Describe a transactional ID and its current transaction."""
     with explain_failure(f"describe transaction state of transactional-id `{transactional_id}`"):
         transaction = admin.describe_transactions([transactional_id])[transactional_id]
         if isinstance(transaction, BrokerError):
+            if presentation.is_terminal_view and transaction.code in NO_SUCH_ID and EXPRESSION.search(transactional_id):
+                from kcli.commands.transactions.listing import ListRequest, list_transactions
+
+                return list_transactions(admin, ListRequest([transactional_id], ListOptions()), presentation)
             if transaction.code == ErrorCode.TRANSACTIONAL_ID_NOT_FOUND:
                 transaction.message = (
                     f"DescribeTransactions request for transactionalId `{transactional_id}` failed because the ID "
@@ -60,7 +92,13 @@ def describe(admin: Admin, controllers: bool, transactional_id: str) -> Report:
                 )
             raise transaction
     now_ms = wall_clock_ms()
-    return Report(render.description(transaction, now_ms), render.description_data(transaction, now_ms))
+    if presentation.is_terminal_view:
+        from kcli.commands.transactions import views  # Kafka's table needs none of its imports
+
+        text = views.description(transaction, now_ms)
+    else:
+        text = render.description(transaction, now_ms)
+    return Report(text, render.description_data(transaction, now_ms))
 
 
 @click.command(

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 
 from kcli.errors import Failure
-from kcli.text.patterns import compile_pattern, wildcard_advice
+from kcli.text.patterns import NameMatch, compile_pattern, match_names, wildcard_advice
 from kcli.topics.plan.selection import topic_matcher
 from kcli_protocol.errors import ErrorCode
 
@@ -26,6 +26,17 @@ def select_groups(names: Sequence[str], group_ids: Sequence[str]) -> list[str]:
         matches = _matching_groups(name, group_ids) if is_expression else []
         selected.update(matches or [name])
     return sorted(selected)
+
+
+def select_listed(words: Sequence[str], names: Sequence[str], *, matches_loosely: bool) -> tuple[NameMatch, str | None]:
+    """Return the rows of a list that `words` select, or all if there are none, and advice about a shell's star."""
+    if not words:
+        return NameMatch([*names], [], []), None
+    if matches_loosely:
+        return match_names(words, names, or_substring=True), None
+    selected = {*select_groups(words, names)}
+    advice = wildcard_advice(word for word in words if word not in names)
+    return NameMatch([name for name in names if name in selected], [], []), advice
 
 
 def _matching_groups(expression: str, group_ids: Sequence[str]) -> list[str]:

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from kcli import list_view
 from kcli.client.admin import routing
 from tests.campaigns.interrupted_changes.cluster import Cluster, Layout
 from tests.campaigns.interrupted_changes.site import CLUSTER_IDS, Observer, Site
@@ -32,8 +33,8 @@ BUDGETS = {
     "broker-api-versions": 3,
     "get-offsets --time 1000000000000": 6,
     "lag group-0 --interval 0": 15,
-    "lag --interval 0": 13,
-    "consumer-groups --describe --all-groups": 11,
+    "lag --interval 0": 11,
+    "consumer-groups --describe --all-groups": 10,
     "consumer-groups --reset-offsets --all-groups --all-topics --to-offset 1 --execute": 18,
     "consumer-groups undo --dry-run": 14,
     "doctor": 23,
@@ -50,6 +51,8 @@ PREVIEW_BUDGETS = {
     "configs alter orders retention.ms=1": 19,
     "configs alter orders retention.bytes=1": 19,
 }
+# The views of a terminal.
+VIEW_BUDGETS = {"groups": 8, "groups group-0": 9, "lag": 11, "transactions": 5}
 # The longest poll also sets the throttles, and starts the moves.
 POLL_BUDGET = 20
 
@@ -134,6 +137,18 @@ def test_a_preview_of_a_deletion_has_the_same_budget_on_both_clusters(site, line
     result = site.run(f"{line} --dry-run", site.directory, observer, is_typed=True)
     assert "on all replicas" in result.output
     assert "Group group-0 has not read" in result.output
+    assert len(observer.rounds) <= budget, observer.rounds
+
+
+@pytest.mark.parametrize(("line", "budget"), VIEW_BUDGETS.items())
+def test_a_view_has_the_same_budget_on_both_clusters(site, line, budget, monkeypatch):
+    observer = RoundTrips()
+    monkeypatch.setattr(routing, "CACHE_AGE_S", math.inf)
+    monkeypatch.setattr(list_view, "PATIENCE_S", math.inf)
+    monkeypatch.setattr(list_view, "CALL_MS", 60_000)
+    result = site.run(line, site.directory, observer, is_typed=True)
+    assert result.code == 0, result.output
+    assert "?" not in result.output
     assert len(observer.rounds) <= budget, observer.rounds
 
 
