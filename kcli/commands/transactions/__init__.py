@@ -13,7 +13,7 @@ from kcli.presentation import Syntax
 from kcli.text.spelling import did_you_mean
 
 EXAMPLES = """
-    kcli transactions
+    kcli transactions --sort open-for
     kcli transactions payments-1
     kcli transactions describe --transactional-id payments-1
     kcli transactions describe-producers --topic orders --partition 0

@@ -19,7 +19,6 @@ from kcli_protocol.errors import ErrorCode
 # Brokers deny an ID that no ACL covers, whether or not it exists.
 NO_SUCH_ID = (ErrorCode.TRANSACTIONAL_ID_NOT_FOUND, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
 LIST_EXAMPLES = """
-    kcli transactions
     kcli transactions list 'payments*' --where 'open-for>1m'
     kcli transactions list --duration-filter 60000
 """

@@ -74,7 +74,7 @@ def test_a_terminal_marks_a_rate_that_leaves_out_a_partition(tmp_path, cluster, 
     assert text.traffic_lines(state)[0].startswith(f"in          {shown} records/s")
     topic_rows = views.topics(state, ["orders", "quiet"], Window(80, 24))
     assert [row.split()[-1] for row in topic_rows] == ["IN/S", shown, "0.0"]
-    assert f" {shown} " in text.groups_table(state.groups)
+    assert f" {shown} " in text.groups_table(state.groups, None)[1]
 
 
 def test_no_state_is_known_while_the_cluster_does_not_answer(script, endpoints):
