@@ -30,12 +30,12 @@ class CopyClusters:
         self.source = stack.enter_context(RangeSource(source, committed=request.committed, notice=print_message))
         self.partitions = self.source.partitions(request.names, request.partitions)
         self.source_admin = stack.enter_context(options.open_admin(source))
-        self.sources = topics.describe(self.source_admin, request.names)
+        self.sources = topics.describe_sources(self.source_admin, request.names)
         with request.target.named_in_failures():
             self.producer_config = producer_configs(target.configs)
             self.target = stack.enter_context(RangeSource(target, committed=False, notice=print_message))
             self.target_admin = stack.enter_context(options.open_admin(target))
-            self.targets = topics.describe(self.target_admin, set(request.names.values()))
+            self.targets = topics.describe_targets(self.target_admin, set(request.names.values()))
             self.target.partitions(self.targets.topics)
         self.target_configs = {name: self.targets.config_values(name) for name in self.targets.topics}
         if self.sources.cluster_id == self.targets.cluster_id:

@@ -1,6 +1,6 @@
 """Finds the records that a target's retention would delete, before they are copied."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.clock import wall_clock_ms
@@ -8,6 +8,7 @@ from kcli.copying import plan, render, topics
 from kcli.copying.plan import Route
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import RangeSource
+from kcli.text.units import brokers_text
 
 Configs = Mapping[str, str | None]
 
@@ -35,8 +36,14 @@ class RetentionCheck:
         sizes: Sequence[int],
         source_configs: Configs,
         target_configs: Configs,
+        unread_brokers: Collection[int],
     ) -> None:
         """Check a route's `ranges`. `sizes` has their estimated bytes, and is empty with a filter. Raises Failure."""
+        if unread_brokers:  # such a broker is down, which must not stop a copy: the source keeps its records
+            self._warn(
+                f"The default retention of {brokers_text(unread_brokers)} could not be read, "
+                f"so some replicas of {route.target} may delete the copied records sooner than the others."
+            )
         is_known = "cleanup.policy" in target_configs
         sides = source_configs, target_configs if is_known else LEAST_RETENTION
         source_bytes, target_bytes = (plan.retention_limit(configs, "retention.bytes") for configs in sides)

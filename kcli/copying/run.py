@@ -227,7 +227,9 @@ class _CopyRun:
             route = routes[name] = self._router.route(name, counts[target], earlier)
             parts = route.ranges_among(ranges)
             copied = [sizes[part.topic_partition].bytes for part in parts if request.filter.selects_all]
-            self._retention.check_plan(route, parts, copied, self._clusters.sources.config_values(name), configs)
+            source_configs = self._clusters.sources.config_values(name)
+            unread_brokers = self._clusters.targets.unread_brokers.get(target, ())
+            self._retention.check_plan(route, parts, copied, source_configs, configs, unread_brokers)
         return CopyPlan(
             routes,
             request.target.connection.named if request.target.label else None,

@@ -8,7 +8,7 @@ from kcli.client.admin import Admin
 from kcli.client.consumer.truncation import LogTruncated, OlderLeader
 from kcli.client.model import ConfigEntry, ConfigResource, CreatedTopic, NewTopic, Topic, TopicPartition
 from kcli.command_line.second_cluster import NamedCluster
-from kcli.copying import plan, render
+from kcli.copying import inherited_retention, plan, render
 from kcli.copying.journal import CopyState
 from kcli.copying.plan import Route
 from kcli.errors import BrokerError, Failure
@@ -24,11 +24,15 @@ RETRY_MS = 100.0
 
 
 class ClusterTopics(NamedTuple):
-    """The requested topics that exist in a cluster, with their configs where the user may describe them."""
+    """The requested topics that exist in a cluster, with their configs where the user may describe them.
+
+    unread_brokers  for each target, the brokers with a replica whose retention is unknown
+    """
 
     cluster_id: str | None
     topics: Mapping[str, Topic]
     configs: Mapping[str, Sequence[ConfigEntry]]
+    unread_brokers: Mapping[str, Sequence[int]] = {}
 
     def config_values(self, topic: str) -> dict[str, str | None]:
         return {config.name: config.value for config in self.configs.get(topic, ())}
@@ -53,6 +57,17 @@ def describe(admin: Admin, names: Collection[str]) -> ClusterTopics:
     return ClusterTopics(admin.cluster_id(), topics, configs)
 
 
+def describe_sources(admin: Admin, names: Collection[str]) -> ClusterTopics:
+    sources = describe(admin, names)
+    return sources._replace(configs=inherited_retention.of_sources(admin, sources.topics, sources.configs))
+
+
+def describe_targets(admin: Admin, names: Collection[str]) -> ClusterTopics:
+    targets = describe(admin, names)
+    configs, unread_brokers = inherited_retention.of_targets(admin, targets.topics, targets.configs)
+    return targets._replace(configs=configs, unread_brokers=unread_brokers)
+
+
 def missing_target(admin: Admin, name: str) -> Failure:
     suggestion = suggest_topic(admin, name)
     return Failure(f"Topic {name} does not exist", " ".join(filter(None, (suggestion, "To create it, add --create."))))
@@ -66,11 +81,13 @@ def plan_creation(admin: Admin, sources: ClusterTopics, source: str, name: str, 
 
     config_values = sources.configs.get(source, ())
     warnings = []
-    topic = plan.new_topic(name, sources.topics[source], config_values, len(admin.describe_cluster().brokers), factor)
+    brokers = [broker.id for broker in admin.describe_cluster().brokers]
+    topic = plan.new_topic(name, sources.topics[source], config_values, len(brokers), factor)
     plain = validate({})
     if isinstance(plain, BrokerError):
         raise BrokerError(plain.code, f"Cannot create topic {name}: {plain.message}")
-    configs = {**topic.configs, **plan.needed_overrides(config_values, plain.configs)}
+    defaults = inherited_retention.of_new_topic(admin, brokers, plain.configs)
+    configs = {**topic.configs, **plan.needed_overrides(config_values, defaults)}
     if isinstance(validate(configs), BrokerError):
         rejected = [config for config, value in configs.items() if isinstance(validate({config: value}), BrokerError)]
         configs = {config: value for config, value in configs.items() if config not in rejected}

@@ -1,5 +1,9 @@
 """Sizes, durations and counts as text: "1.5 GB", "3m 20s", "1 partition"."""
 
+from collections.abc import Collection
+
+from kcli.errors import few_of
+
 UNITS = ("bytes", "kB", "MB", "GB", "TB", "PB")
 DURATION_UNITS = ((86_400, "d"), (3_600, "h"), (60, "m"), (1, "s"))
 UNLIMITED_MS = 2**63 - 1  # Kafka's value for a time config without a limit
@@ -57,3 +61,7 @@ def _is_on_terminal() -> bool:
     from kcli.text.tables import is_on_terminal
 
     return is_on_terminal()
+
+
+def brokers_text(brokers: Collection[int]) -> str:
+    return f"broker{'s' if len(brokers) > 1 else ''} {few_of(sorted(brokers))}"

@@ -3,10 +3,10 @@
 from collections.abc import Collection, Iterable, Mapping
 
 from kcli.changes.effects import amounts
-from kcli.changes.effects.plan import Effect, Losses, total
+from kcli.changes.effects.plan import KEEPS_ALL, Effect, Losses, MoveLosses, total
 from kcli.errors import few_of
 from kcli.report import printable
-from kcli.text.units import UNLIMITED_MS, count_of, format_config_duration, format_size
+from kcli.text.units import UNLIMITED_MS, brokers_text, count_of, format_config_duration, format_size
 
 MAX_NAMED = 10  # topics in one line
 MAX_GROUP_LINES = 15
@@ -26,27 +26,53 @@ MOVED_KEYS = (
 
 def retention_lines(losses: Losses) -> list[str]:
     topics = losses.topics.values()
-    lines = [_expiry_line(age_ms, expired) for age_ms, expired in losses.expired_by_age.items()]
-    lines += [
-        f"Brokers will delete the oldest records of partitions larger than {size} bytes." for size in losses.size_limits
-    ]
+    lines = _limit_lines(losses)
     if any(
         loss.change.limits.bytes is not None or (loss.change.limits.ms is not None and loss.expired != 0)
         for loss in topics
     ):
         lines += WHOLE_SEGMENTS
     lines += no_effect(losses.compacted_only)
-    if compacted := [loss.records for loss in topics if loss.change.starts_compaction and loss.records != 0]:
-        lines.append(
-            "Compaction will keep only the latest record for each key, and delete records without a key."
-            f"{_present_records(compacted)}"
-        )
+    lines += _compaction_lines(losses)
     if at_risk := [loss.records for loss in topics if loss.change.is_unknown and loss.records != 0]:
         lines.append(
             "The retention that will apply could not be read, so brokers may delete records."
             f"{_present_records(at_risk)}"
         )
     return [*lines, UNSEEN_TOPICS] if losses.has_unseen_topics else lines
+
+
+def move_warnings(moved: MoveLosses) -> list[str]:
+    """Return the warnings about a reassignment to brokers that keep fewer records, or that may."""
+    topics = moved.losses.topics
+    warnings = []
+    if effects := [*_limit_lines(moved.losses), *_compaction_lines(moved.losses)]:
+        names = [name for name, loss in topics.items() if loss.change._replace(is_unknown=False) != KEEPS_ALL]
+        warnings.append(
+            f"{few_of(names)} would inherit a shorter retention on {brokers_text(moved.stricter_brokers)}. "
+            f"{' '.join(effects)} To keep the records, set the topic's own retention first."
+        )
+    if names := [name for name, loss in topics.items() if loss.change.is_unknown and loss.records != 0]:
+        warnings.append(
+            f"the default retention of {brokers_text(moved.unread_brokers)} could not be read, "
+            f"so the new replicas of {few_of(names)} may keep fewer records"
+        )
+    return warnings
+
+
+def _limit_lines(losses: Losses) -> list[str]:
+    lines = [_expiry_line(age_ms, expired) for age_ms, expired in losses.expired_by_age.items()]
+    return lines + [
+        f"Brokers will delete the oldest records of partitions larger than {size} bytes." for size in losses.size_limits
+    ]
+
+
+def _compaction_lines(losses: Losses) -> list[str]:
+    counts = [loss.records for loss in losses.topics.values() if loss.change.starts_compaction and loss.records != 0]
+    if not counts:
+        return []
+    line = "Compaction will keep only the latest record for each key, and delete records without a key."
+    return [f"{line}{_present_records(counts)}"]
 
 
 def _expiry_line(age_ms: int, expired: int | None) -> str:

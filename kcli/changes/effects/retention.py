@@ -1,20 +1,36 @@
-"""Read which records a change of configs lets the brokers delete: by a shorter retention, or by compaction."""
+"""Read which records new configs or new replicas let the brokers delete: by a shorter retention, or by compaction."""
 
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Container, Mapping, Sequence
 
 from kcli.changes.effects import amounts, plan
-from kcli.changes.effects.plan import KEEPS_ALL, NO_DEFAULTS, Configs, Defaults, Losses, RetentionChange, TopicLoss
+from kcli.changes.effects.amounts import Ranges
+from kcli.changes.effects.broker_defaults import (
+    BrokerDefaults,
+    ConfigChanges,
+    hosting_brokers,
+    online_brokers,
+    read_topics,
+)
+from kcli.changes.effects.plan import (
+    KEEPS_ALL,
+    NO_DEFAULTS,
+    Configs,
+    Losses,
+    MoveLosses,
+    RetentionChange,
+    TopicLoss,
+    TopicRetention,
+)
 from kcli.changes.effects.record_counts import read_ranges
 from kcli.changes.optional_reads import Unknown, if_available, may_hide_topics
 from kcli.client.admin import Admin
-from kcli.client.model import ConfigEntry, ConfigResource
+from kcli.client.model import ConfigResource, TopicPartition
 from kcli.clock import wall_clock_ms
 from kcli.command_line import confirmation, prompts
-from kcli.errors import BrokerError
-from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
-ConfigChanges = Mapping[ConfigResource, Configs]
+Replicas = Mapping[TopicPartition, Sequence[int]]
 
 
 def find_losses(admin: Admin, changes: ConfigChanges) -> dict[ConfigResource, Losses]:
@@ -25,13 +41,10 @@ def find_losses(admin: Admin, changes: ConfigChanges) -> dict[ConfigResource, Lo
     deciding = {
         resource: configs for resource, new in changes.items() if (configs := plan.deciding_configs(resource, new))
     }
-    topics = [resource for resource in deciding if resource.kind == "topic"]
+    topics = {resource.name: new for resource, new in deciding.items() if resource.kind == "topic"}
     brokers = [resource for resource in deciding if resource.kind == "broker"]
-    needs_defaults = brokers or any(None in deciding[topic].values() for topic in topics)
-    defaults = _read_defaults(admin, {"", *(broker.name for broker in brokers)}, changes) if needs_defaults else {}
-    losses = _topic_losses(admin, {topic: deciding[topic] for topic in topics}, defaults.get("", NO_DEFAULTS))
-    losses |= _broker_losses(admin, {broker: defaults[broker.name] for broker in brokers}, topics)
-    return _with_counts(admin, losses)
+    losses = _topic_losses(admin, topics, changes) | _broker_losses(admin, brokers, changes, excluded=topics)
+    return dict(zip(losses, _with_counts(admin, losses.values()), strict=True))
 
 
 def require_same_losses(admin: Admin, changes: ConfigChanges, shown: Mapping[ConfigResource, Losses]) -> None:
@@ -43,79 +56,148 @@ def require_same_losses(admin: Admin, changes: ConfigChanges, shown: Mapping[Con
                 raise confirmation.changed_meanwhile(f"The effect on the records of {subject} may have changed")
 
 
-def _read_defaults(admin: Admin, entities: set[str], changes: ConfigChanges) -> dict[str, Defaults]:
-    """Return the default retention configs of each broker in `entities`, before and after `changes`.
-
-    The entity "" means the cluster-wide default, for which the cluster's first broker is read.
-    """
-    cluster = if_available(admin, admin.describe_cluster)
-    if isinstance(cluster, Unknown) or not cluster.brokers:
-        return dict.fromkeys(entities, NO_DEFAULTS)
-    brokers = {entity: ConfigResource("broker", entity or str(cluster.brokers[0].id)) for entity in entities}
-    configs = _describe(admin, sorted({*brokers.values()}), tuple(plan.BROKER_CONFIGS))
-    return {
-        entity: NO_DEFAULTS if isinstance(entries, Unknown) else plan.defaults_of(broker.name, entries, changes)
-        for entity, broker in brokers.items()
-        for entries in [configs[broker]]
-    }
-
-
-def _topic_losses(admin: Admin, changes: ConfigChanges, defaults: Defaults) -> dict[ConfigResource, Losses]:
+def _topic_losses(admin: Admin, topics: Mapping[str, Configs], changes: ConfigChanges) -> dict[ConfigResource, Losses]:
+    retentions = read_topics(admin, topics)
+    known = _known(retentions)
+    described = if_available(admin, lambda: admin.describe_topics([*known])) if known else ()
+    placed = {} if isinstance(described, Unknown) else {topic.name: topic for topic in described}
+    defaults = BrokerDefaults(admin, online_brokers(placed.values()), changes)
+    defaults.complete(known)
     losses = {}
-    for topic, configs in _describe(admin, [*changes], plan.RETENTION).items():
-        if not isinstance(configs, Unknown):
-            change = plan.change_of_topic(configs, changes[topic], defaults)
+    for name, new in topics.items():
+        if name in known:
+            brokers = defaults.of_topic(placed[name], known[name]) if name in placed else [NO_DEFAULTS]
+            loss = _losses({name: plan.change_of_topic(known[name], new, brokers)})
+            if plan.ignores_retention(known[name], new, brokers):
+                loss = loss._replace(compacted_only=(name,))
         else:
-            change = KEEPS_ALL if _is_missing(configs) else plan.change_of_unread_topic(changes[topic])
-        is_ignored = not isinstance(configs, Unknown) and plan.ignores_retention(configs, changes[topic])
-        losses[topic] = _losses({topic.name: change})._replace(compacted_only=(topic.name,) if is_ignored else ())
+            loss = _losses({name: plan.change_of_unread_topic(new)} if name in retentions else {})
+        losses[ConfigResource("topic", name)] = loss
     return losses
 
 
 def _broker_losses(
-    admin: Admin, defaults: Mapping[ConfigResource, Defaults], excluded: Sequence[ConfigResource]
+    admin: Admin, resources: Sequence[ConfigResource], changes: ConfigChanges, *, excluded: Container[str]
 ) -> dict[ConfigResource, Losses]:
-    losses = {broker: Losses(has_unseen_topics=not sides.before) for broker, sides in defaults.items()}
-    lowered = {broker: sides for broker, sides in defaults.items() if sides.before and sides.may_lose_records}
+    if not resources:
+        return {}
+    cluster = if_available(admin, admin.describe_cluster)
+    topics = if_available(admin, admin.describe_topics, is_preview=False)  # a large cluster has many pages
+    if isinstance(cluster, Unknown) or isinstance(topics, Unknown):
+        return dict.fromkeys(resources, Losses(has_unseen_topics=True))
+    alive = {broker.id for broker in cluster.brokers}
+    hosts = {topic.name: hosting_brokers(topic) or alive for topic in topics if topic.name not in excluded}
+    all_brokers = alive.union(*hosts.values())
+    affected = {
+        resource: {broker for broker in all_brokers if resource.name in ("", str(broker))} for resource in resources
+    }
+    defaults = BrokerDefaults(admin, alive & set[int]().union(*affected.values()), changes)
+    lowered = {broker for brokers in affected.values() for broker in brokers if defaults[broker].may_lose_records}
+    losses = dict.fromkeys(resources, Losses())
     if not lowered:
         return losses
-    listed = if_available(admin, admin.list_topics)
-    if isinstance(listed, Unknown):
-        return losses | dict.fromkeys(lowered, Losses(has_unseen_topics=True))
-    topics = sorted({ConfigResource("topic", topic.name) for topic in listed} - {*excluded})
-    configs = _describe(admin, topics, plan.RETENTION)
-    is_any_unread = any(isinstance(entries, Unknown) and not _is_missing(entries) for entries in configs.values())
-    has_unseen = is_any_unread or may_hide_topics(admin)
-    for broker, sides in lowered.items():
-        changes = {
-            topic.name: plan.change_of_topic(entries, {}, sides)
-            for topic, entries in configs.items()
-            if not isinstance(entries, Unknown)
-        }
-        losses[broker] = _losses(changes)._replace(has_unseen_topics=has_unseen)
+    retentions = read_topics(admin, [name for name, brokers in hosts.items() if brokers & lowered])
+    known = _known(retentions)
+    defaults.complete(known)
+    has_unseen = len(known) < len(retentions) or may_hide_topics(admin)
+    for resource, brokers in affected.items():
+        if brokers & lowered:
+            by_topic = {
+                name: plan.change_of_topic(topic, {}, [defaults[broker] for broker in brokers & hosts[name]])
+                for name, topic in known.items()
+            }
+            losses[resource] = _losses(by_topic)._replace(has_unseen_topics=has_unseen)
     return losses
+
+
+def find_move_losses(
+    admin: Admin, present: Replicas, targets: Replicas, alive: Collection[int], changes: ConfigChanges
+) -> MoveLosses:
+    """Return what partitions lose on the brokers that get a replica, or take over from a removed preferred leader.
+
+    alive    the brokers that can be asked
+    changes  the configs that are changed along with the replicas
+    """
+    sources = dict[TopicPartition, set[int]]()
+    receivers = dict[TopicPartition, set[int]]()
+    for partition, target in targets.items():
+        replicas = present[partition]
+        if {*target} != {*replicas} and (live_replicas := {*replicas}.intersection(alive)):
+            sources[partition] = live_replicas
+            receivers[partition] = {*target}.difference(replicas) | {*target[:1]}.difference(replicas[:1])
+    brokers = set[int]().union(*sources.values(), *receivers.values())
+    defaults = BrokerDefaults(admin, brokers.intersection(alive), changes)
+    values = [defaults[broker].after for broker in brokers]
+    if all(value == values[0] and len(value) == len(plan.RETENTION) for value in values):
+        return MoveLosses()
+    retentions = read_topics(admin, {partition.topic for partition in sources})
+    defaults.complete(_known(retentions))
+
+    by_topic = defaultdict[str, set[RetentionChange]](set)
+    at_risk = set[TopicPartition]()
+    stricter = set[int]()
+    unread = set[int]()
+    for partition in sources:
+        if (topic := retentions.get(partition.topic)) is None:
+            continue
+        if isinstance(topic, Unknown):
+            topic = plan.INHERITS_ALL
+        topic = topic.with_configs(changes.get(ConfigResource("topic", partition.topic), {}))
+        configs = {
+            broker: topic.on_broker(defaults[broker].after) for broker in sources[partition] | receivers[partition]
+        }
+        unknown = {broker for broker, replica in configs.items() if not topic.is_known(replica)}
+        before = [configs[broker] for broker in sources[partition] - unknown]
+        for broker in receivers[partition]:
+            if broker in unknown or not before:
+                change = RetentionChange(is_unknown=True)
+                unread |= unknown
+            elif (change := plan.change_of_move(before, configs[broker])) != KEEPS_ALL:
+                stricter.add(broker)
+            else:
+                continue
+            by_topic[partition.topic].add(change)
+            at_risk.add(partition)
+    losses = _losses({name: plan.strictest(topic_changes) for name, topic_changes in by_topic.items()})
+    return MoveLosses(_with_counts(admin, [losses], at_risk)[0], frozenset(stricter), frozenset(unread))
+
+
+def _known(retentions: Mapping[str, TopicRetention | Unknown]) -> dict[str, TopicRetention]:
+    return {name: topic for name, topic in retentions.items() if not isinstance(topic, Unknown)}
 
 
 def _losses(changes: Mapping[str, RetentionChange]) -> Losses:
     return Losses({topic: TopicLoss(change) for topic, change in changes.items() if change != KEEPS_ALL})
 
 
-def _with_counts(admin: Admin, losses: Mapping[ConfigResource, Losses]) -> dict[ConfigResource, Losses]:
-    """Add record counts to the losses. If several brokers lower a topic's retention, the lowest limit is used."""
+def _with_counts(
+    admin: Admin, losses: Collection[Losses], partitions: Container[TopicPartition] | None = None
+) -> list[Losses]:
+    """Add record counts to the losses. If several brokers lower a topic's retention, the lowest limit is used.
+
+    partitions  the only ones that are counted; None: all
+    """
+
+    def read(times_ms: Mapping[str, int]) -> dict[str, Ranges]:
+        return {
+            topic: ranges and [part for part in ranges if partitions is None or part.partition in partitions]
+            for topic, ranges in read_ranges(admin, times_ms).items()
+        }
+
     now_ms = wall_clock_ms()
     cutoffs_ms = dict[str, int]()
     whole_topics = dict[str, int]()
-    for topic, loss in (item for part in losses.values() for item in part.topics.items()):
+    for topic, loss in (item for part in losses for item in part.topics.items()):
         if (age_ms := loss.change.limits.ms) is not None:
             cutoffs_ms[topic] = max(now_ms - age_ms, cutoffs_ms.get(topic, 0), 0)
         elif loss.change.limits.bytes is not None:
             cutoffs_ms.setdefault(topic, EARLIEST)
         if loss.change.starts_compaction or loss.change.is_unknown:
             whole_topics[topic] = LATEST
-    expired = read_ranges(admin, cutoffs_ms)
-    records = read_ranges(admin, whole_topics)
-    return {
-        resource: part._replace(
+    expired = read(cutoffs_ms)
+    records = read(whole_topics)
+    return [
+        part._replace(
             topics={
                 topic: TopicLoss(
                     loss.change,
@@ -126,23 +208,5 @@ def _with_counts(admin: Admin, losses: Mapping[ConfigResource, Losses]) -> dict[
                 for topic, loss in part.topics.items()
             }
         )
-        for resource, part in losses.items()
-    }
-
-
-def _describe(
-    admin: Admin, resources: Sequence[ConfigResource], names: Sequence[str]
-) -> dict[ConfigResource, tuple[ConfigEntry, ...] | Unknown]:
-    responses = if_available(
-        admin, lambda: admin.describe_configs(resources, names, synonyms=True) if resources else {}
-    )
-    if isinstance(responses, Unknown):
-        return dict.fromkeys(resources, responses)
-    return {
-        resource: Unknown(entries) if isinstance(entries, BrokerError) else entries
-        for resource, entries in responses.items()
-    }
-
-
-def _is_missing(configs: Unknown) -> bool:
-    return isinstance(configs.failure, BrokerError) and configs.failure.code == ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        for part in losses
+    ]

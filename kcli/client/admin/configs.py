@@ -1,6 +1,7 @@
 """Admin calls about the configs of topics, brokers, groups and other resources."""
 
 from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from kcli.client.admin import response_values
@@ -37,33 +38,57 @@ def describe_configs(
     defaults: Collection[str] | None = None,
     synonyms: bool = False,
 ) -> Mapping[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
+    send = partial(_describe_at, kafka, names=names, defaults=defaults, synonyms=synonyms)
+    return _at_owners(kafka, resources, send, OF_BROKERS, size=lambda _: 1 / PIPELINED_QUERIES)
+
+
+def describe_topic_configs_at(
+    kafka: Routing, brokers: Collection[int], topics: Collection[str], names: Sequence[str]
+) -> Mapping[tuple[int, str], tuple[ConfigEntry, ...] | BrokerError]:
+    def send(broker: int, keys: list[tuple[int, str]]) -> dict[tuple[int, str], tuple[ConfigEntry, ...] | BrokerError]:
+        resources = [ConfigResource("topic", topic) for _, topic in keys]
+        configs = _describe_at(kafka, broker, resources, names=names, defaults=None, synonyms=True)
+        return {(broker, resource.name): entries for resource, entries in configs.items()}
+
+    return kafka.request_each(
+        [(broker, topic) for broker in brokers for topic in topics],
+        lambda keys: {key: key[0] for key in keys},
+        send,
+        CONTROLLER_ERRORS,
+        lambda keys: chunks(keys, MAX_CHANGES),
+        unreachable_s=ELECTION_S,
+    )
+
+
+def _describe_at(
+    kafka: Routing,
+    broker: int,
+    resources: list[ConfigResource],
+    *,
+    names: Sequence[str] | None,
+    defaults: Collection[str] | None,
+    synonyms: bool,
+) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
     from kcli_protocol.messages.describe_configs import (
         DescribeConfigsRequest,
         DescribeConfigsResource,
         DescribeConfigsResponse,
     )
 
-    def send(
-        broker: int, resources_to_describe: list[ConfigResource]
-    ) -> dict[ConfigResource, tuple[ConfigEntry, ...] | BrokerError]:
-        request_resources = [
-            DescribeConfigsResource(KINDS[resource.kind], resource.name, names) for resource in resources_to_describe
-        ]
-        requests = [DescribeConfigsRequest(chunk, synonyms) for chunk in chunks(request_resources, MAX_CHANGES)]
-        responses: list[DescribeConfigsResponse] = kafka.request_all_from(broker, requests)
-        configs = {
-            (result.resource_type, result.resource_name): _describe_error(result)
-            or tuple(
-                _config(config)
-                for config in result.configs
-                if defaults is None or config.config_source != DEFAULT_SOURCE or config.name in defaults
-            )
-            for response in responses
-            for result in response.results
-        }
-        return {resource: configs[KINDS[resource.kind], resource.name] for resource in resources_to_describe}
-
-    return _at_owners(kafka, resources, send, OF_BROKERS, size=lambda _: 1 / PIPELINED_QUERIES)
+    request_resources = [DescribeConfigsResource(KINDS[resource.kind], resource.name, names) for resource in resources]
+    requests = [DescribeConfigsRequest(chunk, synonyms) for chunk in chunks(request_resources, MAX_CHANGES)]
+    responses: list[DescribeConfigsResponse] = kafka.request_all_from(broker, requests)
+    configs = {
+        (result.resource_type, result.resource_name): _describe_error(result)
+        or tuple(
+            _config(config)
+            for config in result.configs
+            if defaults is None or config.config_source != DEFAULT_SOURCE or config.name in defaults
+        )
+        for response in responses
+        for result in response.results
+    }
+    return {resource: configs[KINDS[resource.kind], resource.name] for resource in resources}
 
 
 def _describe_error(result: Any) -> BrokerError | None:

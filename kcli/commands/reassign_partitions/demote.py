@@ -7,8 +7,8 @@ from kcli.command_line import options
 from kcli.commands.reassign_partitions.end_maintenance import end_demotions
 from kcli.commands.reassign_partitions.planning import Planner, PlanOptions, planner_options, show_and_execute
 from kcli.reassignments.planner import demotion
-from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.report import Report
+from kcli.text.units import brokers_text
 
 COPY_OPTIONS = ("throttle", "moves_per_broker", "max_moving_bytes", "max_disk", "add_brokers")
 EXAMPLES = """

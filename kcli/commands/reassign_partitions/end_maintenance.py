@@ -16,13 +16,12 @@ from kcli.reassignments.model import Moves, ReplicaLayout
 from kcli.reassignments.planner import demotion
 from kcli.reassignments.planner.comparison import Comparison
 from kcli.reassignments.planner.replica_placement import check_brokers
-from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs import policy
 from kcli.reassignments.runs.apply_options import ApplyOptions
 from kcli.reassignments.runs.decisions import maintenance
 from kcli.report import Report
-from kcli.text.units import format_duration
+from kcli.text.units import brokers_text, format_duration
 
 
 def end_demotions(admin: Admin | None, brokers: frozenset[int], plan_options: PlanOptions) -> Report:

@@ -19,7 +19,6 @@ from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.reassignments import queries, render
 from kcli.reassignments.planner import kafka_placement
-from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.documents import parse_topics
 from kcli.reassignments.rules.partition_status import current_targets, replicas_by_partition
 from kcli.reassignments.runs.decisions.observation import Observation
@@ -27,6 +26,7 @@ from kcli.reassignments.runs.decisions.preview import PlanLimits, PlanPreview
 from kcli.report import Report
 from kcli.text.shell_commands import path_argument
 from kcli.text.tables import wrapped_text
+from kcli.text.units import brokers_text
 
 NOT_JSON = "The input string is not a valid JSON"
 TOPICS_EXAMPLE = 'Expected format: {"topics": [{"topic": "orders"}], "version": 1}'

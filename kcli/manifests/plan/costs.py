@@ -39,8 +39,8 @@ def of_losses(losses: Losses, *, names_topics: bool) -> Cost:
     return Cost(losses.effect is not Effect.NONE, records, notes=tuple(notes)) if notes else Cost()
 
 
-def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) -> dict[str, Cost]:
-    """Return each topic's cost of these replica moves, in bytes to copy."""
+def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas], losses: Losses) -> dict[str, Cost]:
+    """Return each topic's cost of these replica moves: the bytes to copy, and its `losses` on the new brokers."""
     by_topic = dict[str, list[TopicPartition]]()
     for partition in moves:
         by_topic.setdefault(partition.topic, []).append(partition)
@@ -59,7 +59,10 @@ def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas]) ->
             {broker for partition in partitions for broker in layout.partitions[partition]} - layout.brokers.keys()
         ):
             notes.append(f"drops its replicas on offline brokers: {few_of(offline)}")
-        costs[topic] = Cost(bytes_to_copy=size, notes=tuple(notes))
+        cost = (
+            of_losses(Losses({topic: losses.topics[topic]}), names_topics=False) if topic in losses.topics else Cost()
+        )
+        costs[topic] = cost._replace(bytes_to_copy=size, notes=(*notes, *cost.notes))
     return costs
 
 

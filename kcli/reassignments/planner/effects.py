@@ -7,12 +7,11 @@ from kcli.client.model import TopicPartition
 from kcli.errors import few_of
 from kcli.reassignments.model import BrokerChange, BrokerLoad, Disk, MovePreview, ReplicaLayout, Replicas
 from kcli.reassignments.planner.replica_placement import BrokerLoads
-from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.rules.copies import MOVES_PER_BROKER, Copy, copy_seconds, throttle_warnings
 from kcli.reassignments.rules.directories import planned_log_dirs
 from kcli.reassignments.rules.disk_order import Directory, DiskSpace, disk_spaces
 from kcli.reassignments.rules.racks import crowding
-from kcli.text.units import count_of, format_size
+from kcli.text.units import brokers_text, count_of, format_size
 
 LOW_DISK_SPACE = 0.05  # of a disk: a warning is given if less than this stays free
 MAX_NAMED = 5  # partitions in a warning

@@ -12,9 +12,9 @@ from kcli.reassignments.planner.balancing.assignment import NEGLIGIBLE_BYTES
 from kcli.reassignments.planner.balancing.expansion import NEW_BROKER
 from kcli.reassignments.planner.balancing.skew import Overload
 from kcli.reassignments.planner.comparison import Comparison
-from kcli.reassignments.rules.broker_health import brokers_text, problem_sentences
+from kcli.reassignments.rules.broker_health import problem_sentences
 from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
-from kcli.text.units import format_size
+from kcli.text.units import brokers_text, format_size
 
 MAX_NAMED = 3
 LEADER_TRAFFIC = "leader traffic"

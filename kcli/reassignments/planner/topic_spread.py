@@ -9,7 +9,7 @@ from kcli.reassignments.model import ReplicaLayout
 from kcli.reassignments.planner.balancing.full_disks import NEARLY_FULL
 from kcli.reassignments.planner.balancing.skew import Skew, Unevenness
 from kcli.reassignments.planner.comparison import Comparison
-from kcli.reassignments.rules.broker_health import brokers_text
+from kcli.text.units import brokers_text
 
 MAX_NAMED = 3
 # One replica or leader more than before is often the price of even disks.

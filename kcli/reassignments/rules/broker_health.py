@@ -59,10 +59,6 @@ def problem_sentences(layout: ReplicaLayout, brokers: Iterable[int]) -> Iterator
         yield f"Other brokers with problems: {few_of(others)}."
 
 
-def brokers_text(brokers: Collection[int]) -> str:
-    return f"broker{'s' if len(brokers) > 1 else ''} {few_of(sorted(brokers))}"
-
-
 def lagging_replicas(layout: ReplicaLayout) -> list[ReplicaKey]:
     """The replicas that are not in sync."""
     return [

@@ -9,12 +9,11 @@ from kcli.client.model.moves import PlanProgress
 from kcli.errors import BrokerError, few_of
 from kcli.reassignments.model import ReplicaMove
 from kcli.reassignments.render import amount_to_copy
-from kcli.reassignments.rules.broker_health import brokers_text
 from kcli.reassignments.runs.decisions.reasons import Explanation, Reason
 from kcli.reassignments.runs.decisions.waits import Wait
 from kcli.text.joining import join_ids, join_lines
 from kcli.text.tables import is_on_terminal, table_lines
-from kcli.text.units import count_of, format_bar, format_duration, format_size
+from kcli.text.units import brokers_text, count_of, format_bar, format_duration, format_size
 from kcli.topics.plan.internal_topics import is_internal
 
 BAR_WIDTH = 30

@@ -40,16 +40,16 @@ BUDGETS = {
     "doctor": 23,
     "monitor --once --interval 0": 43,
     "reassign balance": 16,
-    "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 8,
-    "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 12,
+    "reassign-partitions --generate --topics-to-move-json-file topics.json --broker-list 0,1": 9,
+    "reassign-partitions --execute --reassignment-json-file plan.json --throttle 50000000": 13,
     "reassign status": 8,
 }
 # These run with a terminal, on which they show the freed space and each group's unread records.
 PREVIEW_BUDGETS = {
     "topics delete orders": 15,
     "delete-records orders --before latest": 17,
-    "configs alter orders retention.ms=1": 19,
-    "configs alter orders retention.bytes=1": 19,
+    "configs alter orders retention.ms=1": 21,
+    "configs alter orders retention.bytes=1": 21,
 }
 # The views of a terminal.
 VIEW_BUDGETS = {"groups": 8, "groups group-0": 9, "lag": 11, "transactions": 5}

@@ -115,11 +115,17 @@ def test_a_missing_topic_loses_nothing_and_needs_no_defaults(script):
     assert script.world.requests == ["describe_configs"]
 
 
-@pytest.mark.parametrize("method", ["describe_cluster", "describe_configs", "list_topics", "describe_topics"])
-def test_a_lower_default_has_an_unknown_effect_if_any_read_fails(script, method):
+@pytest.mark.parametrize("method", ["describe_cluster", "describe_topics"])
+def test_a_lower_default_has_an_unknown_effect_if_the_cluster_cannot_be_listed(script, method):
     script(f"set 1 log.retention.ms=9000\nrefuse 29 {method}")
     broker = ConfigResource("broker", "1")
     assert find_losses(script.world, {broker: {"log.retention.ms": "1"}})[broker].has_unseen_topics
+
+
+def test_a_broker_that_cannot_be_read_is_assumed_to_take_a_new_default(script):
+    script("set 1 log.retention.ms=1\nrefuse 29 describe_configs")
+    broker = ConfigResource("broker", "1")
+    assert find_losses(script.world, {broker: {"log.retention.ms": "1"}})[broker].affected_topics == ["audit", "orders"]
 
 
 @pytest.mark.parametrize(
@@ -128,7 +134,7 @@ def test_a_lower_default_has_an_unknown_effect_if_any_read_fails(script, method)
 )
 def test_which_defaults_may_lose_records(new, may_lose):
     before = {"cleanup.policy": "compact", "retention.ms": 5}
-    assert Defaults(before, before | new).may_lose_records is may_lose
+    assert Defaults(before, before | new, frozenset(new)).may_lose_records is may_lose
 
 
 @pytest.mark.parametrize(

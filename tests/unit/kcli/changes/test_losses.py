@@ -87,7 +87,7 @@ def deny(world, method):
         ("configs alter rides --add-config retention.ms=1d", "list_offsets", "an unknown number now"),
         ("configs alter rides --add-config retention.ms=1d", "describe_configs", "1200 now"),
         ("configs alter rides --delete-config retention.ms", "describe_configs", "records. The total is now 1200"),
-        ("configs alter --broker-defaults --add-config log.retention.ms=1h", "list_topics", "may lose records"),
+        ("configs alter --broker-defaults --add-config log.retention.ms=1h", "describe_topics", "may lose records"),
         ("configs alter --broker-defaults --add-config log.retention.ms=1h", "describe_configs", "may lose records"),
     ],
 )

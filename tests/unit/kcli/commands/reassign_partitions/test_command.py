@@ -92,7 +92,7 @@ def test_rejected_partitions_are_listed_in_the_json_output(world: World, tmp_pat
             ["list_partition_reassignments", "describe_topics", "describe_log_dirs"],
         ),
         ("--generate --broker-list 1,2", ["describe_topics", "describe_cluster", "list_partition_reassignments",
-                                          *["describe_log_dirs"] * 3, "describe_configs"]),
+                                          *["describe_log_dirs"] * 3, *["describe_configs"] * 3]),
     ],
 )  # fmt: skip
 def test_each_reassign_action_sends_only_the_requests_it_needs(

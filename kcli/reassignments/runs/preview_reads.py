@@ -1,5 +1,8 @@
-"""Add the produce rates of the cluster to the preview of a plan."""
+"""The parts of a preview that need requests of their own: produce rates, and the brokers' retention."""
 
+from collections.abc import Collection
+
+from kcli.changes.effects.retention import find_move_losses
 from kcli.client.admin import Admin
 from kcli.errors import Failure
 from kcli.reassignments.rates import current_write_rates
@@ -15,3 +18,9 @@ def with_write_rates(admin: Admin, preview: PlanPreview) -> PlanPreview:
     except Failure as failure:
         risk = f"the throttle could not be compared with the produce rates: {failure.message}"
         return preview._replace(risks=[*preview.risks, risk])
+
+
+def with_retention(admin: Admin, preview: PlanPreview, alive: Collection[int]) -> PlanPreview:
+    present = {move.topic_partition: move.before for move in preview.moves}
+    targets = {move.topic_partition: move.after for move in preview.moves}
+    return preview._replace(retention=find_move_losses(admin, present, targets, alive, {}))
