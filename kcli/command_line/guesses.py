@@ -88,6 +88,7 @@ PHRASES: Mapping[str, Mapping[str, str]] = {
     },
     "brokers": {"list": "brokers", "describe": "brokers"},
     "cluster": {**dict.fromkeys(("describe", "metadata", "brokers", "nodes"), "brokers"), "health": "doctor"},
+    "features": {"list": "features describe --sort=name"},
     "acls": {"list": "acls list", "create": "acls add"},
     "schemas": {"list": "schemas list", "describe": "schemas show"},
     "context": {"list": "context list", "current": "context list", "create": "context set", "delete": "context delete"},

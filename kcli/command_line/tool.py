@@ -120,9 +120,36 @@ class Tool(DeclaredCommand):
 
 
 class ToolGroup(Tool, click.Group):
-    """A command whose actions are subcommands (`storage format`)."""
+    """A command whose actions are subcommands (`storage format`).
+
+    name_subcommand  the subcommand of a line that begins with a name: `schemas orders-value`. A pattern or a list
+                     option selects `list` instead, if there is one
+    """
 
     command_class = Tool
+
+    def __init__(self, *args: Any, name_subcommand: str | None = None, **rest: Any) -> None:
+        self.name_subcommand = name_subcommand
+        super().__init__(*args, **rest)
+
+    def make_context(
+        self, info_name: str | None, args: list[str], parent: click.Context | None = None, **extra: Any
+    ) -> click.Context:
+        if self.name_subcommand and args and self._is_name(args[0]) and not extra.get("resilient_parsing"):
+            from kcli.command_line.list_options import has_list_option  # few lines begin with a name
+            from kcli.text.patterns import may_be_pattern
+
+            is_list = "list" in self.commands and (may_be_pattern(args[0]) or has_list_option(args))
+            args = ["list" if is_list else self.name_subcommand, *args]
+        return super().make_context(info_name, args, parent, **extra)
+
+    def _is_name(self, word: str) -> bool:
+        """Whether a word is no option, and no subcommand that is abbreviated, misspelled or that of another program."""
+        if word.startswith(("-", "@")) or is_script_call() or any(name.startswith(word) for name in self.commands):
+            return False
+        from kcli.command_line.guesses import VERBS
+
+        return word not in (*VERBS, *self.spellings.hints, "help") and not spelling.nearest(word, [*self.commands])
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if self.spellings.lists_by_default and not any(word in self.commands for word in args):

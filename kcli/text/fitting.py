@@ -65,7 +65,7 @@ def draw[Row](columns: Sequence[Column[Row]], rows: Sequence[Row]) -> list[str]:
     for column in columns:
         cells = [column.cell(row) if terminal is None else printable(column.cell(row)) for row in rows]
         if any(cells) or not column.hides_if_empty:
-            is_number = column.kind.parse is not None
+            is_number = column.kind.parse is not None and not column.kind.is_name
             is_name = column.kind.is_name and not column.kind.is_list
             table.append(_Cells(column.heading or column.name.upper(), cells, column.priority, is_number, is_name))
     if terminal is None:

@@ -4,7 +4,6 @@ import os
 
 import click
 
-from kcli.brokers import overview as brokers
 from kcli.client import admin as admin_client
 from kcli.cluster import api_versions, availability, fault_text, faults, known_clusters, node_configs, status_text
 from kcli.cluster import nodes as local
@@ -12,6 +11,7 @@ from kcli.cluster.cluster_health import STATUS_TIMEOUT_MS, describe_quorum, desc
 from kcli.cluster.local_cluster import LocalCluster
 from kcli.cluster.node_directory import CRASHED, RUNNING, STOPPED
 from kcli.command_line import argparse4j, options
+from kcli.command_line.list_options import ListOptions
 from kcli.commands.cluster.cluster_directory import dir_option, existing_cluster, other_target_note
 from kcli.errors import Failure
 from kcli.presentation import Presentation
@@ -50,7 +50,9 @@ def status(
     if all_clusters:
         return _list_clusters()
     if admin is not None:
-        return brokers.list_brokers(admin, presentation)
+        from kcli.broker_views.overview import list_brokers  # a local cluster's status does not need it
+
+        return list_brokers(admin, presentation, ListOptions())
     cluster = existing_cluster(path)
     responding = local.responding_nodes(cluster.directories())
     quorum = describe_quorum(responding, STATUS_TIMEOUT_MS)

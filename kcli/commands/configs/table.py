@@ -89,7 +89,7 @@ def _config_column(name: str) -> Column[EntityRow] | None:
 ENTITIES = Listing[EntityRow](
     "row",
     [
-        Column("type", lambda row: row.type_text, priority=1),
+        Column("type", lambda row: row.type_text),
         Column("name", lambda row: row.names, NAME, lambda row: "/".join(row.names)),
         Column("overrides", _pairs, text=lambda row: " ".join(_pairs(row, with_units=is_on_terminal())) or None),
     ],

@@ -29,6 +29,9 @@ def _on_one_line(failure: Failure, given: options.GivenOptions) -> None:
     cls=argparse4j.ToolGroup,
     commands=[describe, upgrade, downgrade, disable, history, undo, version_mapping, feature_dependencies],
     examples=EXAMPLES,
+    default_subcommand="describe",
+    name_subcommand="describe",
+    spellings=options.Spellings(lists_by_default=True),
     kafka=options.KafkaTool(reword_usage=_on_one_line, reword=_on_one_line),
 )
 @argparse4j.connection_of_group

@@ -6,34 +6,51 @@ import click
 
 from kcli.brokers.plan import features as plan
 from kcli.client.admin import Admin
-from kcli.client.model.features import Feature
+from kcli.client.model.features import Features
 from kcli.client.model.results import require
 from kcli.command_line import argparse4j, options
+from kcli.command_line.list_options import ListOptions, list_options
 from kcli.commands.features import render
+from kcli.commands.features.level_names import level_name
 from kcli.errors import Failure
+from kcli.presentation import Presentation
 from kcli.report import Report
 from kcli.server_files import render as levels_render
 
 
-@click.command(cls=argparse4j.Tool, examples="kcli features describe")
+@click.command(
+    cls=argparse4j.Tool,
+    examples="kcli features describe\nkcli features describe metadata.version",
+    positional=options.Positional("--feature"),
+)
 @click.option("--node-id", type=options.INT, metavar="ID", help="The node to query. Default: any node.")
+@click.option("--feature", metavar="NAME", multiple=True, help="Only this feature; repeatable.")
+@list_options("kcli.commands.features.table:FEATURES")
 @argparse4j.connection
 @options.output
-def describe(admin: Admin, controllers: bool, node_id: int | None) -> Report:
+@options.presented
+@options.gathered(listing=ListOptions)
+def describe(
+    admin: Admin,
+    presentation: Presentation,
+    controllers: bool,
+    node_id: int | None,
+    feature: Sequence[str],
+    listing: ListOptions,
+) -> Report:
     """Show the supported and finalized level of each feature."""
-    features = (
-        admin.describe_features() if node_id is None else require(admin.describe_node_features([node_id])[node_id])
-    )
-    return Report(render.description(features, _level_name), render.description_data(features, _level_name))
 
+    def read() -> Features:
+        if node_id is None:
+            return admin.describe_features()
+        return require(admin.describe_node_features([node_id])[node_id])
 
-def _level_name(feature: Feature, level: int) -> str:
-    """Format a feature level: the release name for metadata.version, otherwise the number."""
-    if feature.name != plan.METADATA_VERSION:
-        return str(level)
-    from kcli.server_files import features
+    if presentation.is_terminal_view or feature or listing.is_given:
+        from kcli.commands.features.table import list_features  # Kafka's syntax starts faster without it
 
-    return features.release_name(level) or f"UNKNOWN {level}"
+        return list_features(read, feature, listing, presentation)
+    features = read()
+    return Report(render.description(features, level_name), render.description_data(features, level_name))
 
 
 @click.command("version-mapping", cls=argparse4j.Tool, examples="kcli features version-mapping --release-version 4.0")

@@ -18,7 +18,11 @@ SUBCOMMANDS = [read.list_, read.show, read.diff, read.check, change.register, ch
 
 
 @click.group(
-    cls=options.ToolGroup, commands=SUBCOMMANDS, examples=EXAMPLES, spellings=options.Spellings(lists_by_default=True)
+    cls=options.ToolGroup,
+    name_subcommand="show",
+    commands=SUBCOMMANDS,
+    examples=EXAMPLES,
+    spellings=options.Spellings(lists_by_default=True),
 )
 def command() -> None:
     """List, show, compare, check, register and delete schemas in a schema registry.

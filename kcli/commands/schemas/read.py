@@ -1,64 +1,49 @@
 """kcli schemas list, show, diff, check: the subcommands that change nothing."""
 
 import json
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import click
 
 from kcli.command_line import options
+from kcli.command_line.list_options import ListOptions, list_options
 from kcli.commands.schemas import arguments, plan, render
 from kcli.commands.schemas.arguments import Readable, SchemaFile, explaining
 from kcli.errors import ConfigurationError, UsageError
 from kcli.presentation import Presentation
-from kcli.printing import print_message
 from kcli.records.registry import AVRO, LATEST, PROTOBUF, RegistryError, Schema
 from kcli.records.registry.client import SUBJECT_NOT_FOUND, RegistryClient
 from kcli.records.registry.completed_subjects import subject_names
 from kcli.records.registry.references import referenced_schemas
 from kcli.records.registry.subjects import of_topic, split
 from kcli.report import Report
-from kcli.system.blocking_calls import result_of
 from kcli_schemas import InvalidSchema, avro_review, avro_text, json_text
-
-REQUESTS_AT_ONCE = 8
-MANY_SUBJECTS = 500
 
 
 @click.command("list", cls=options.Tool, examples="kcli schemas list\nkcli schemas list orders --deleted")
 @click.argument("pattern", required=False, shell_complete=subject_names)
 @click.option("--deleted", is_flag=True, help="Include soft-deleted subjects.")
 @click.option("--names", is_flag=True, help="List only the names, which is faster with many subjects.")
+@list_options("kcli.commands.schemas.subject_list:SUBJECTS")
 @arguments.registry_or_directory
 @options.output
-def list_(registry: Readable, pattern: str | None, deleted: bool, names: bool) -> Report:
+@options.presented
+@options.gathered(listing=ListOptions)
+def list_(
+    presentation: Presentation,
+    registry: Readable,
+    pattern: str | None,
+    deleted: bool,
+    names: bool,
+    listing: ListOptions,
+) -> Report:
     """List the subjects, each with its latest version.
 
-    PATTERN is a substring of the name, or a glob with * and ?.
+    PATTERN is a substring of the name, or a glob with * and ?. On a terminal, it may also be a regular expression.
     """
-    active = set(registry.subjects())
-    subjects = plan.matching(registry.subjects(deleted=True) if deleted else active, pattern)
-    if_empty = f"{registry.url} has no subjects{f' that match {pattern}' if pattern else ''}."
-    if names:
-        rows = [render.SubjectRow(subject, subject not in active) for subject in subjects]
-        return render.subjects(rows, if_empty)._replace(text="".join(f"{subject}\n" for subject in subjects))
-    if len(subjects) > MANY_SUBJECTS:
-        print_message(f"Reading {len(subjects)} subjects one by one. A PATTERN or --names is faster.")
+    from kcli.commands.schemas.subject_list import list_subjects  # this module is imported for all subcommands
 
-    def row_of(subject: str) -> render.SubjectRow:
-        if subject not in active:
-            return render.SubjectRow(subject, is_deleted=True)
-        try:
-            return render.SubjectRow(subject, False, registry.version(subject), registry.compatibility(subject))
-        except RegistryError as error:
-            return render.SubjectRow(subject, failure=error.message)
-
-    pool = ThreadPoolExecutor(REQUESTS_AT_ONCE)
-    try:
-        rows = [result_of(row) for row in [pool.submit(row_of, subject) for subject in subjects]]
-    finally:
-        pool.shutdown(wait=False, cancel_futures=True)
-    return render.subjects(rows, if_empty)
+    return list_subjects(registry, pattern, listing, presentation, deleted=deleted, names=names)
 
 
 @click.command(

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from kcli import cli
-from kcli.commands.schemas import plan, render
+from kcli.commands.schemas import plan
 from kcli.records.registry import AVRO, JSON, PROTOBUF, Reference, Schema
 from kcli.testing import Cluster
 from tests.support.project.schemas import validate
@@ -67,7 +67,13 @@ def test_registered_schemas_can_be_shown_and_listed(schemas):
     assert {"subject": "orders-value", "version": 1} in schemas(f"show --id {schema_id} --output json")[0]["subjects"]
     (subject,) = schemas("list 'ord*' --output json")[0]["subjects"]
     table = [line.split() for line in schemas("list orders")[0].splitlines()]
-    assert table == [[*render.HEADINGS], ["orders-value", "AVRO", "2", str(subject["id"]), "BACKWARD"]]
+    assert table == [
+        ["SUBJECT", "TYPE", "VERSION", "ID", "COMPATIBILITY"],
+        ["orders-value", "AVRO", "2", str(subject["id"]), "BACKWARD"],
+    ]
+    assert schemas("orders") == schemas("show orders-value")
+    assert schemas("orders --where version>1 --columns subject,version")[0].split()[2:] == ["orders-value", "2"]
+    assert schemas("list orders --names --where version>2")[0] == ""
     assert schemas("list orders --names") == ("orders-value\n", "", 0)
     assert schemas("show orders") == schemas("show orders-value")
     assert schemas("show orders-valu") == (

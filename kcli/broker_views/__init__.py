@@ -1,0 +1,1 @@
+"""The list of brokers, and the view of one broker with its partitions."""
