@@ -43,7 +43,7 @@ ACLS = Listing[AclRow](
         Column("principal", lambda row: row.principal, NAME),
         Column("access", lambda row: _word(row.permission)),
         Column("operations", lambda row: tuple(_word(acl.entry.operation) for acl in row.acls)),
-        Column("resource", _resource, NAME),
+        Column("resource", _resource),
         Column("type", lambda row: _word(row.pattern.kind), is_default=False),
         Column("name", lambda row: row.pattern.name, NAME, is_default=False),
         Column("pattern", lambda row: _word(row.pattern.match), is_default=False),
