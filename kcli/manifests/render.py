@@ -150,6 +150,7 @@ def losses(plan: Plan) -> list[str]:
     losing.sort(key=lambda loss: (loss[1].records is not None, -(loss[1].records or 0)))
     lines = [f"  {title(change.resource)}: {'; '.join(cost.notes)}" for change, cost in losing]
     total = count_of(sum(cost.records or 0 for _, cost in losing), "record")
+    total = f"up to {total}" if any(cost.is_bound for _, cost in losing) else total
     if any(cost.records is None for _, cost in losing):
         total = (
             f"{total} and an unknown number"

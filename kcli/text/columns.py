@@ -50,6 +50,7 @@ class Kind(NamedTuple):
     is_name   a cell is never wrapped, and its case matters
     ascends   the lowest value is sorted first
     is_list   a cell has several names, and is wrapped between them
+    is_left_aligned  its numbers are aligned like text
     """
 
     example: str
@@ -58,6 +59,7 @@ class Kind(NamedTuple):
     is_name: bool = False
     ascends: bool = False
     is_list: bool = False
+    is_left_aligned: bool = False
 
 
 def _parse_count(text: str) -> float:
@@ -79,6 +81,7 @@ ID = Kind("3", int, ascends=True)
 COUNT = Kind("500 or 20k", _parse_count)
 SIZE = Kind("500kB or 1GiB", quantities.parse_rate, lambda count: format_size(round(count)))
 DURATION = Kind("30m or 7d", _parse_duration_ms, format_config_duration)
+AGE = DURATION._replace(is_left_aligned=True)
 RATE = Kind("500 or 20k/s", _parse_count, _format_rate)
 BYTE_RATE = Kind("5MB/s", quantities.parse_rate, lambda count: f"{format_size(round(count))}/s")
 

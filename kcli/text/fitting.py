@@ -13,7 +13,7 @@ from itertools import zip_longest
 from typing import NamedTuple
 
 from kcli.report import printable
-from kcli.text.columns import KEEP, Column
+from kcli.text.columns import KEEP, Column, Kind
 from kcli.text.tables import GAP, READABLE_WIDTH, SHORT_CELL, table_lines, terminal_width, text_width
 
 # Columns are dropped until this share of the names fits, unless the names would then take more than NAME_SHARE.
@@ -29,8 +29,15 @@ class _Cells(NamedTuple):
     heading: str
     cells: Sequence[str]
     priority: int
-    is_number: bool
-    is_name: bool
+    kind: Kind
+
+    @property
+    def is_number(self) -> bool:
+        return self.kind.parse is not None and not self.kind.is_name
+
+    @property
+    def is_name(self) -> bool:
+        return self.kind.is_name and not self.kind.is_list
 
     def full_width(self) -> int:
         return max(map(text_width, (self.heading, *self.cells)))
@@ -65,9 +72,7 @@ def draw[Row](columns: Sequence[Column[Row]], rows: Sequence[Row]) -> list[str]:
     for column in columns:
         cells = [column.cell(row) if terminal is None else printable(column.cell(row)) for row in rows]
         if any(cells) or not column.hides_if_empty:
-            is_number = column.kind.parse is not None and not column.kind.is_name
-            is_name = column.kind.is_name and not column.kind.is_list
-            table.append(_Cells(column.heading or column.name.upper(), cells, column.priority, is_number, is_name))
+            table.append(_Cells(column.heading or column.name.upper(), cells, column.priority, column.kind))
     if terminal is None:
         return _tabulated(table, [*zip(*(column.cells for column in table), strict=True)])
     good_widths = [column.good_width(terminal) for column in table]
@@ -137,7 +142,7 @@ def _with_word(line: str, word: str, start: int, terminal: int) -> list[str]:
 
 
 def _tabulated(table: Sequence[_Cells], rows: Sequence[Sequence[str]]) -> list[str]:
-    right = {index for index, column in enumerate(table) if column.is_number}
+    right = {index for index, column in enumerate(table) if column.is_number and not column.kind.is_left_aligned}
     return table_lines([column.heading for column in table], rows, right=right)
 
 

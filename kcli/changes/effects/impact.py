@@ -17,10 +17,13 @@ from kcli.client.model.results import successes
 LOG_DIRS_TIMEOUT_MS = 2_000
 
 
-def impact_lines(admin: Admin, doomed: Mapping[str, DoomedRecords], *, removes_topics: bool = False) -> list[str]:
+def impact_lines(
+    admin: Admin, doomed: Mapping[str, DoomedRecords], *, removes_topics: bool = False, is_bound: bool = False
+) -> list[str]:
     """Return the preview's lines about disk space and groups. `doomed` has the topics that may lose records.
 
     removes_topics  whether whole logs are removed; otherwise brokers free only whole segments
+    is_bound        whether compaction may have removed some of these records already
     """
     if not doomed:
         return []
@@ -34,7 +37,9 @@ def impact_lines(admin: Admin, doomed: Mapping[str, DoomedRecords], *, removes_t
     if isinstance(groups, Unknown):
         return [*lines, render.UNKNOWN_GROUPS]
     unread = {group: amounts.unread_records(offsets, estimate.ranges) for group, offsets in groups.offsets.items()}
-    return [*lines, *render.unread_records(unread, is_estimated=estimate.by_size, is_complete=groups.is_complete)]
+    return lines + render.unread_records(
+        unread, is_estimated=estimate.by_size, is_complete=groups.is_complete, is_bound=is_bound
+    )
 
 
 def _replica_sizes(admin: Admin, names: Collection[str]) -> ReplicaSizes:

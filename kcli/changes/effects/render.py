@@ -12,6 +12,7 @@ MAX_NAMED = 10  # topics in one line
 MAX_GROUP_LINES = 15
 # Counts are differences of offsets.
 COUNT_NOTE = "Counts include transaction markers."
+COMPACTED_COUNT_NOTE = "Counts include transaction markers, and records that compaction may have removed."
 UNSEEN_TOPICS = "Topics that this user cannot see, or whose configs could not be read, may lose records."
 UNKNOWN_GROUPS = "Could not determine which groups consume these records."
 WHOLE_SEGMENTS = (
@@ -101,10 +102,11 @@ def _present_records(counts: Iterable[int | None]) -> str:
     return "" if records is None else f" The total is now {count_of(records, 'record')}."
 
 
-def lost_records(counts: Mapping[str, int | None]) -> list[str]:
+def lost_records(counts: Mapping[str, int | None], *, is_bound: bool) -> list[str]:
     """Return the preview lines for deleting topics with these record counts."""
     known = sum(count for count in counts.values() if count is not None)
-    lines = [f"This permanently deletes {count_of(known, 'record')}. {COUNT_NOTE}"] if known else []
+    amount = f"{'up to ' if is_bound else ''}{count_of(known, 'record')}"
+    lines = [f"This permanently deletes {amount}. {COMPACTED_COUNT_NOTE if is_bound else COUNT_NOTE}"] if known else []
     if uncounted := [name for name, count in counts.items() if count is None]:
         lines.append(f"The number of records in {few_of(uncounted, most=MAX_NAMED)} is unknown.")
     return lines
@@ -125,10 +127,12 @@ def freed_space(estimate: amounts.Estimate, *, removes_topics: bool) -> list[str
     return [*lines, f"This frees {size} on all replicas together."]
 
 
-def unread_records(unread: Mapping[str, int | None], *, is_estimated: bool, is_complete: bool) -> list[str]:
+def unread_records(
+    unread: Mapping[str, int | None], *, is_estimated: bool, is_complete: bool, is_bound: bool = False
+) -> list[str]:
     """Return how many of the lost records each group has not read, the largest number first. None is unknown."""
     behind = sorted(((count, group) for group, count in unread.items() if count), key=lambda pair: -pair[0])
-    about = "about " if is_estimated else ""
+    about = ("up to " if is_bound else "") + ("about " if is_estimated else "")
     lines = [f"Group {printable(group)} has not read {about}{count} of these records." for count, group in behind]
     if others := [group for _, group in behind[MAX_GROUP_LINES:]]:
         lines[MAX_GROUP_LINES:] = [f"{_groups_have(others)} not read some of them either."]

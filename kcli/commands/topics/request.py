@@ -2,6 +2,7 @@
 
 from typing import NamedTuple
 
+from kcli.command_line.list_options import ListOptions
 from kcli.topics.plan import selection as plan
 
 
@@ -12,13 +13,10 @@ class ListRequest(NamedTuple):
     sizes: bool
     traffic: bool
     since: str | None
-    sort: str | None
-
-    def shows_sizes(self) -> bool:
-        return self.sizes or self.sort in ("size", "records")
+    listing: ListOptions
 
     def shows_traffic(self) -> bool:
-        return self.traffic or self.since is not None or self.sort == "traffic"
+        return self.traffic or self.since is not None or self.listing.sort in ("traffic", "-traffic")
 
 
 class DescribeRequest(NamedTuple):
@@ -30,6 +28,7 @@ class DescribeRequest(NamedTuple):
     sizes: bool
     traffic: bool
     since: str | None
+    watch: bool
     topics_with_overrides: bool
     under_replicated_partitions: bool
     unavailable_partitions: bool

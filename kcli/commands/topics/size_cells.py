@@ -7,15 +7,17 @@ from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
+from kcli.text.columns import EMPTY_CELL, SIZE, UNKNOWN, UNKNOWN_CELL, Value, at_least, at_most, format_value
 from kcli.text.format_timestamps import format_utc
 from kcli.text.tables import is_on_terminal, table_text
-from kcli.text.units import format_duration, format_size
+from kcli.text.units import format_duration
 
 HEADINGS = ("TOPIC", "PARTITION", "FIRST", "LAST", "SIZE", "LAST-WRITE")
-# An empty partition has no offsets and no last write; what a broker has not reported is unknown.
-NONE = "-"
-UNKNOWN = "?"
 NO_TIMESTAMP = -1
+# The reads that sizes come from.
+OFFSETS = "offsets"
+BYTES = "bytes"
+LAST_WRITES = "last writes"
 
 
 class PartitionSize(NamedTuple):
@@ -24,10 +26,10 @@ class PartitionSize(NamedTuple):
     newest_ms  the highest timestamp of its records; negative if it has none
     """
 
-    start_offset: int | None
-    end_offset: int | None
-    bytes: int | None
-    newest_ms: int | None
+    start_offset: int | None = None
+    end_offset: int | None = None
+    bytes: int | None = None
+    newest_ms: int | None = None
 
     @property
     def is_empty(self) -> bool:
@@ -41,6 +43,9 @@ class PartitionSize(NamedTuple):
     @property
     def last_write_ms(self) -> int | None:
         return NO_TIMESTAMP if self.is_empty else self.newest_ms
+
+
+Sizes = Mapping[TopicPartition, PartitionSize]
 
 
 class TopicSize(NamedTuple):
@@ -65,36 +70,35 @@ def total_size(partitions: Sequence[PartitionSize]) -> TopicSize:
     )
 
 
-def size_table(sizes: Mapping[TopicPartition, PartitionSize], now_ms: int) -> str:
+def record_count(partitions: Sequence[PartitionSize], *, may_be_compacted: bool) -> Value:
+    """A sum that lacks partitions is a lower bound. A compacted topic may have fewer records than offsets."""
+    records = total_size(partitions).records
+    if records is not None:
+        return at_most(records) if may_be_compacted else records
+    known = sum(size.records or 0 for size in partitions)
+    return at_least(known) if known and not may_be_compacted else UNKNOWN
+
+
+def byte_count(partitions: Sequence[PartitionSize]) -> Value:
+    known = sum(size.bytes or 0 for size in partitions)
+    if all(size.bytes is not None for size in partitions):
+        return known
+    return at_least(known) if known else UNKNOWN
+
+
+def write_age_ms(timestamp_ms: int | None, now_ms: int) -> Value:
+    if timestamp_ms is None:
+        return UNKNOWN
+    return None if timestamp_ms < 0 else now_ms - timestamp_ms
+
+
+def size_table(sizes: Sizes, now_ms: int) -> str:
     """The table that follows Kafka's description of topics."""
-    rows = [(topic, str(index), *partition_cells(size, now_ms)) for (topic, index), size in sorted(sizes.items())]
+    rows = [
+        (topic, str(index), *_offset_cells(size), _bytes_cell(size), write_cell(size.last_write_ms, now_ms))
+        for (topic, index), size in sorted(sizes.items())
+    ]
     return table_text(HEADINGS, rows, right=(1, 2, 3, 4))
-
-
-def partition_cells(size: PartitionSize, now_ms: int) -> tuple[str, ...]:
-    """Return the table cells for a partition: first offset, last offset, bytes, and last write time."""
-    return *_offset_cells(size), _bytes_cell(size.bytes), _write_cell(size.last_write_ms, now_ms)
-
-
-def topic_cells(partitions: Sequence[PartitionSize], now_ms: int, *, may_be_compacted: bool) -> tuple[str, ...]:
-    """Return the table cells for a topic: record count, bytes, and last write time.
-
-    On a terminal, a sum that lacks partitions is marked as a lower bound. A compacted topic may have fewer records than
-    offsets, so its count is an upper bound, or unknown if it lacks partitions, too.
-    """
-    total = total_size(partitions)
-    records = UNKNOWN if total.records is None else str(total.records)
-    stored = _bytes_cell(total.bytes)
-    if is_on_terminal():
-        known_records = sum(size.records or 0 for size in partitions)
-        known_bytes = sum(size.bytes or 0 for size in partitions)
-        if total.records and may_be_compacted:
-            records = f"<={total.records}"
-        elif total.records is None and known_records and not may_be_compacted:
-            records = f">={known_records}"
-        if total.bytes is None and known_bytes:
-            stored = f">={_bytes_cell(known_bytes)}"
-    return records, stored, _write_cell(total.last_write_ms, now_ms)
 
 
 def partition_data(size: PartitionSize) -> dict[str, object]:
@@ -102,36 +106,30 @@ def partition_data(size: PartitionSize) -> dict[str, object]:
         "logStartOffset": size.start_offset,
         "logEndOffset": size.end_offset,
         "bytes": size.bytes,
-        "lastWriteMs": _timestamp_data(size.last_write_ms),
+        "lastWriteMs": timestamp_data(size.last_write_ms),
     }
 
 
-def topic_data(size: TopicSize) -> dict[str, object]:
-    return {"records": size.records, "bytes": size.bytes, "lastWriteMs": _timestamp_data(size.last_write_ms)}
-
-
-def _timestamp_data(timestamp_ms: int | None) -> int | None:
+def timestamp_data(timestamp_ms: int | None) -> int | None:
     return None if timestamp_ms is None or timestamp_ms < 0 else timestamp_ms
 
 
 def _offset_cells(size: PartitionSize) -> tuple[str, str]:
     if size.is_empty:
-        return NONE, NONE
-    first = UNKNOWN if size.start_offset is None else str(size.start_offset)
-    return first, UNKNOWN if size.end_offset is None else str(size.end_offset - 1)
+        return EMPTY_CELL, EMPTY_CELL
+    first = UNKNOWN_CELL if size.start_offset is None else str(size.start_offset)
+    return first, UNKNOWN_CELL if size.end_offset is None else str(size.end_offset - 1)
 
 
-def _bytes_cell(count: int | None) -> str:
-    if count is None:
-        return UNKNOWN
-    return format_size(count) if is_on_terminal() else str(count)
+def _bytes_cell(size: PartitionSize) -> str:
+    return format_value(byte_count([size]), SIZE)
 
 
-def _write_cell(timestamp_ms: int | None, now_ms: int) -> str:
+def write_cell(timestamp_ms: int | None, now_ms: int) -> str:
     if timestamp_ms is None:
-        return UNKNOWN
+        return UNKNOWN_CELL
     if timestamp_ms < 0:
-        return NONE
+        return EMPTY_CELL
     # Producers may write timestamps of the future.
     if is_on_terminal() and timestamp_ms <= now_ms:
         return f"{format_duration((now_ms - timestamp_ms) // 1000)} ago"

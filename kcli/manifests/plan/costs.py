@@ -66,11 +66,12 @@ def of_moves(layout: ReplicaLayout, moves: Mapping[TopicPartition, Replicas], lo
     return costs
 
 
-def of_disruption(change: Change, records: int | None, groups: Sequence[str]) -> Cost:
+def of_disruption(change: Change, records: int | None, groups: Sequence[str], *, is_bound: bool) -> Cost:
     """The cost of deleting a topic, or of adding partitions to it, while `groups` read it."""
     readers = (f"read now by: {printable(few_of(groups))}",) if groups else ()
     if change.step == Step.ADD_PARTITIONS:
         note = "keys may map to different partitions; this cannot be undone"
         return Cost(groups=tuple(groups), notes=(note, *readers))
     amount = "an unknown number of records" if records is None else count_of(records, "record")
-    return Cost(records != 0, records, groups=tuple(groups), notes=(f"deletes {amount}", *readers))
+    note = f"deletes {'up to ' if is_bound else ''}{amount}"
+    return Cost(records != 0, records, groups=tuple(groups), notes=(note, *readers), is_bound=is_bound)

@@ -52,7 +52,7 @@ PREVIEW_BUDGETS = {
     "configs alter orders retention.bytes=1": 21,
 }
 # The views of a terminal.
-VIEW_BUDGETS = {"groups": 8, "groups group-0": 9, "lag": 11, "transactions": 5}
+VIEW_BUDGETS = {"topics": 7, "topics orders": 11, "groups": 8, "groups group-0": 9, "lag": 11, "transactions": 5}
 # The longest poll also sets the throttles, and starts the moves.
 POLL_BUDGET = 20
 

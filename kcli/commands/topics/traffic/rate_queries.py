@@ -12,12 +12,13 @@ from kcli.client.model.results import broker_errors, successes
 from kcli.clock import wall_clock_ms
 from kcli.commands.topics.sizes import leader_bytes, positions, with_leaders
 from kcli.commands.topics.traffic import rates
-from kcli.commands.topics.traffic.rates import Log, LogSample, Period, Rates, Storage, TopicTraffic
+from kcli.commands.topics.traffic.rates import Caveat, Log, LogSample, Period, Rates, Storage, TopicTraffic
 from kcli.errors import BrokerError, ConfigurationError
 from kcli.reassignments.rules.partition_status import leaders_by_partition
 from kcli.records.ranges.options import parse_time
+from kcli.text.tables import is_on_terminal
 from kcli.topics.plan.internal_topics import POLICY
-from kcli_protocol.special_timestamps import EARLIEST, LATEST
+from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
 DEFAULT_SINCE = "-1h"
 # Only a log that is seen to grow reveals that its producers send old timestamps.
@@ -63,7 +64,26 @@ def query_traffic(admin: Admin, described: Collection[Topic], since_ms: int) -> 
         is_shortened = covered.start_ms > period.start_ms + period.slack_ms
         topics[topic] = TopicTraffic(covered, is_shortened, partitions, topic_logs)
     failures = (*item_errors.error_lines(real_failures(admin, failed)), *item_errors.unread_configs(config_errors))
-    return Traffic(period, topics, failures)
+    return Traffic(period, topics | _idle_topics(admin, topics) if is_on_terminal() else topics, failures)
+
+
+def _idle_topics(admin: Admin, topics: Mapping[str, TopicTraffic]) -> dict[str, TopicTraffic]:
+    """Return the idle topics with the timestamp of their newest record. Brokers report it from Kafka 3.0 on."""
+    idle = {
+        name: [TopicPartition(name, index) for index in traffic.partitions]
+        for name, traffic in topics.items()
+        if traffic.total().caveats == (Caveat.IDLE_OR_BACKFILLED,)
+    }
+    newest = positions(
+        admin, [partition for partitions in idle.values() for partition in partitions], MAX_TIMESTAMP, {}
+    )
+    known = {}
+    for name, partitions in idle.items():
+        if all(partition in newest for partition in partitions):
+            newest_ms = max(newest[partition].timestamp_ms for partition in partitions)
+            if 0 <= newest_ms < topics[name].period.start_ms:
+                known[name] = topics[name]._replace(newest_ms=newest_ms)
+    return known
 
 
 def _of_topic(logs: Logs, topic: str, indexes: Iterable[int]) -> dict[int, Log]:

@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from math import inf
 
-from kcli.commands.topics.size_cells import UNKNOWN
 from kcli.commands.topics.traffic.rates import Caveat, Period, Range, Rates, TopicTraffic
+from kcli.text.columns import EMPTY_CELL, UNKNOWN_CELL
 from kcli.text.tables import is_on_terminal, labelled_lines, table_lines
 from kcli.text.units import format_duration, format_size
 
@@ -39,7 +39,7 @@ def _cell(bounds: Range, *, is_size: bool) -> str:
     if bounds.value is not None:
         return text
     if not (figure and is_on_terminal()):
-        return UNKNOWN
+        return UNKNOWN_CELL
     return f">={text}" if bounds.high == inf else f"<={text}"
 
 
@@ -59,7 +59,20 @@ def status(rates: Rates) -> list[str]:
     return parts
 
 
+def topic_cells(traffic: TopicTraffic, total: Rates) -> tuple[str, str]:
+    return (EMPTY_CELL, EMPTY_CELL) if _idle_time(traffic) else cells(total)
+
+
+def _idle_time(traffic: TopicTraffic) -> str | None:
+    """On a terminal, the age of an idle topic's newest record takes the place of its rates."""
+    if traffic.newest_ms is None or not is_on_terminal():
+        return None
+    return format_duration((traffic.period.end_ms - traffic.newest_ms) // 1000)
+
+
 def topic_status(traffic: TopicTraffic, total: Rates) -> list[str]:
+    if idle_time := _idle_time(traffic):
+        return [f"last write {idle_time} ago"]
     return [*([_last(traffic.period)] if traffic.is_shortened else []), *status(total)]
 
 
@@ -69,9 +82,8 @@ def _last(period: Period) -> str:
 
 def notes(period: Period, caveats: Iterable[Caveat], *, has_shorter_periods: bool = False) -> list[str]:
     """Say what the rates are based on, and explain the caveats that the table mentions."""
-    exception = ", or in the time in STATUS" if has_shorter_periods else ""
-    basis = f"Rates count only the records with a timestamp in the {_last(period)}{exception}."
-    lines = labelled_lines("", f"{basis} BYTES/S is an estimate for one replica, after compression.")
+    exception = ", or the time in STATUS" if has_shorter_periods else ""
+    lines = labelled_lines("", f"Rates count the records by their timestamps, in the {_last(period)}{exception}.")
     mentioned = set(caveats)
     for caveat, explanation in EXPLANATIONS.items():
         if caveat in mentioned:
@@ -81,6 +93,9 @@ def notes(period: Period, caveats: Iterable[Caveat], *, has_shorter_periods: boo
 
 def partition_lines(topic: str, traffic: TopicTraffic) -> list[str]:
     """Format the rates of each partition and their total."""
+    if idle_time := _idle_time(traffic):
+        text = f"no record has a timestamp in the {_last(traffic.period)}. The newest is {idle_time} old."
+        return labelled_lines("", f"Traffic of {topic}: {text}")
     hot = traffic.hot_partitions()
     total = traffic.total()
     rows = [

@@ -147,12 +147,17 @@ class Rates(NamedTuple):
 
 
 class TopicTraffic(NamedTuple):
-    """The rates of a topic's partitions, by their numbers. `is_shortened`: the logs begin within the asked period."""
+    """The rates of a topic's partitions, by their numbers.
+
+    is_shortened  the logs begin within the asked period
+    newest_ms     the highest timestamp of a topic that is idle or backfilled, if it was requested and is known
+    """
 
     period: Period
     is_shortened: bool
     partitions: Mapping[int, Rates]
     logs: Mapping[int, Log]
+    newest_ms: int | None = None
 
     def total(self) -> Rates:
         rates = self.partitions.values()

@@ -50,6 +50,16 @@ def test_interactive_user_is_shown_the_record_loss_and_prompted(line, world, tmp
     assert (unread in err, "[y/N]" in err, code) == (True, True, 1)
 
 
+@pytest.mark.parametrize("line", ["topics delete rides", "delete-records rides --before latest"])
+def test_the_count_of_a_compacted_topic_is_marked_as_a_bound(line, world, tmp_path, monkeypatch):
+    Keyboard("n\n", monkeypatch)
+    world.configs["rides"]["cleanup.policy"] = "compact,delete"
+    _, err, _ = run(line.split(), world, tmp_path)
+    assert "Counts include transaction markers, and records that compaction may have removed." in err
+    assert "Group billing has not read up to 1195 of these records." in err
+    assert ("This permanently deletes up to 1200 records." in err) == line.startswith("topics")
+
+
 @pytest.mark.parametrize("line", LOSSES)
 def test_a_ci_job_on_a_terminal_is_not_prompted(line, world, tmp_path, monkeypatch):
     Keyboard("", monkeypatch)

@@ -62,7 +62,7 @@ class SteadyLog:
     def list_offsets(self, times):
         return {partition: position for (partition, _), position in self.look_up_offsets(times.items()).items()}
 
-    def describe_log_dirs(self, brokers):
+    def describe_log_dirs(self, brokers, partitions):
         self.now_ms += self.call_ms
         size = (self.end() - self.first_kept) * RECORD_BYTES + self.dead_bytes
         return {1: (LogDirectory("/data", 0, (StoredReplica(*PARTITION, size, 0, False),)),)}
