@@ -1,12 +1,15 @@
 """kcli get-offsets: show the offset of each partition at a position or a time (bin/kafka-get-offsets.sh)."""
 
+from collections.abc import Sequence
 from typing import NamedTuple
 
 import click
 
 from kcli.client.admin import Admin
+from kcli.client.admin.time_lookup import corrected
 from kcli.client.model import TopicPartition, item_errors
 from kcli.client.model.offsets import LogPosition
+from kcli.client.model.results import successes
 from kcli.clock import wall_clock_ms
 from kcli.command_line import options
 from kcli.command_line.option_types import ListOf
@@ -137,11 +140,10 @@ def _get_offsets(admin: Admin, request: OffsetsRequest, presentation: Presentati
         )
     results = admin.list_offsets(dict.fromkeys(partitions, position.ms))
     failed = {tp: result for tp, result in results.items() if isinstance(result, BrokerError)}
-    without_record = [
-        str(tp) for tp, result in results.items() if isinstance(result, LogPosition) and result.offset < 0
-    ]
-    if without_record and position.ms >= 0:
-        print_message(f"These partitions have no record at or after that timestamp: {few_of(without_record)}")
+    if position.ms >= 0:
+        _report_missing_records(
+            admin, [tp for tp, result in successes(results).items() if result.offset < 0], position.ms
+        )
     rows = [
         (tp, result)
         for tp in plan.sort_as_text(results)
@@ -152,3 +154,21 @@ def _get_offsets(admin: Admin, request: OffsetsRequest, presentation: Presentati
         failures = item_errors.error_lines(failed)
     text = render.offsets_table(rows) if presentation.is_terminal_view else render.offsets(rows)
     return Report(text, render.offsets_data(rows, failed), failures)
+
+
+def _report_missing_records(admin: Admin, partitions: Sequence[TopicPartition], time_ms: int) -> None:
+    """Explain the partitions that Kafka's output omits, because their brokers have found no record."""
+    without_record = []
+    missed = []
+    for (partition, _), result in corrected(admin, {(tp, time_ms): LogPosition(-1) for tp in partitions}).items():
+        if isinstance(result, BrokerError):
+            missed.append(str(partition))
+        elif result.offset >= 0:
+            missed.append(f"{partition} (offset {result.offset})")
+        else:
+            without_record.append(str(partition))
+    if without_record:
+        print_message(f"These partitions have no record at or after that timestamp: {few_of(without_record)}")
+    if missed:
+        message = "These partitions have a record at or after that timestamp, although their brokers have found none"
+        print_message(f"{message}: {few_of(missed)}")

@@ -7,8 +7,10 @@ that lag far behind, to get its age.
 from collections.abc import Iterable, Mapping
 
 from kcli.client.admin import Admin
+from kcli.client.admin.time_lookup import checked_offsets
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import CommittedOffset, FailedItem, Group
+from kcli.client.model.results import broker_errors, successes
 from kcli.doctor.model import GroupProgress, Snapshot, UnreadPartition
 from kcli.doctor.plan.consumer_groups import CONSOLE_CONSUMER, OLD_MS
 from kcli.errors import BrokerError
@@ -92,10 +94,11 @@ def _unread_partitions(
             if committed_offset.offset < ends.get(partition, 0):
                 positions.setdefault(partition, set()).add(committed_offset.offset)
     starts = lookup.list_offsets(admin, sorted(positions), EARLIEST, failed)
-    first_recent = lookup.list_offsets(admin, sorted(starts), now_ms - OLD_MS, failed) if starts else {}
+    first_recent = checked_offsets(admin, dict.fromkeys(sorted(starts), now_ms - OLD_MS))
+    failed.update(broker_errors(first_recent).items())
     old_positions = {}
-    for partition, recent in sorted(first_recent.items()):
-        end_of_old = ends[partition] if recent < 0 else recent  # -1: there is no recent record
+    for partition, recent in sorted(successes(first_recent).items()):
+        end_of_old = ends[partition] if recent.offset < 0 else recent.offset  # -1: there is no recent record
         first_unread = {max(offset, starts[partition]) for offset in positions[partition]}
         old_positions[partition] = sorted(offset for offset in first_unread if offset < end_of_old)
     furthest_behind = sorted(

@@ -1,10 +1,13 @@
 """Find out which topics have been written to recently, and which are read by a group of any type."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
+from kcli.client.admin.time_lookup import MissedRecord, check_no_record, read_batch_times
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, FailedItem
+from kcli.client.model.results import successes
+from kcli.client.transport import request_trace
 from kcli.doctor.model import TopicUse
 from kcli.errors import BrokerError
 from kcli.groups import lookup
@@ -31,7 +34,7 @@ def topic_use(admin: Admin, topics: Sequence[Topic], since_ms: int, failed: Fail
     starts, ends, recent = (
         lookup.list_offsets(admin, all_partitions, time, failed) for time in (EARLIEST, LATEST, since_ms)
     )
-    return tuple(
+    uses = [
         TopicUse(
             name,
             was_written=any(ends[tp] for tp in tps),
@@ -41,7 +44,38 @@ def topic_use(admin: Admin, topics: Sequence[Topic], since_ms: int, failed: Fail
         )
         for name, tps in partitions.items()
         if all(tp in starts and tp in ends and tp in recent for tp in tps)
-    )
+    ]
+    idle = {
+        partition: ends[partition]
+        for use in uses
+        if not use.has_recent_records and not use.has_readers
+        for partition in partitions[use.name]
+        if starts[partition] < ends[partition]
+    }
+    doubted = _possibly_recent_topics(admin, idle, since_ms, failed)
+    return tuple(use._replace(has_recent_records=True) if use.name in doubted else use for use in uses)
+
+
+def _possibly_recent_topics(
+    admin: Admin, ends: Mapping[TopicPartition, int], since_ms: int, failed: Failed
+) -> set[str]:
+    """Return the topics that may have recent records, although brokers have found none in these partitions.
+
+    A record without a timestamp has no age, so a log that ends with one may be in use.
+    """
+    topics = set[str]()
+    proven = []
+    for partition, record in check_no_record(admin, dict.fromkeys(ends, since_ms), ends=ends, max_bytes=0).items():
+        if isinstance(record, BrokerError) or record.untimed_offset is not None:
+            topics.add(partition.topic)
+        elif record.is_proven:  # otherwise the check has read the last batch already
+            proven.append(partition)
+        if isinstance(record, BrokerError) and not isinstance(record, MissedRecord):
+            failed[partition] = record
+    last_offsets = {partition: ends[partition] - 1 for partition in proven if partition.topic not in topics}
+    with request_trace.optional_requests():
+        last_batches = successes(read_batch_times(admin, last_offsets))
+    return topics | {partition.topic for partition, batch in last_batches.items() if batch.is_untimed}
 
 
 def _read_topics(admin: Admin, failed: Failed) -> set[str]:

@@ -4,6 +4,7 @@ from collections.abc import Collection, Mapping
 from itertools import product
 
 from kcli.client.admin import Admin
+from kcli.client.admin.time_lookup import corrected
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import Place
 from kcli.client.model.results import successes
@@ -70,7 +71,7 @@ def _starts_and_old_ends(
     times = [EARLIEST, *(now_ms - age_ms for age_ms in plan.AGES_MS)]
     while partitions and times:
         count = max(1, EAGER_LOOKUPS // len(partitions))
-        positions = successes(admin.look_up_offsets([*product(partitions, times[:count])]))
+        positions = successes(corrected(admin, admin.look_up_offsets([*product(partitions, times[:count])])))
         for time in times[:count]:
             results = {
                 partition: positions[partition, time].offset

@@ -4,6 +4,7 @@ import time
 from collections.abc import Collection, Mapping
 
 from kcli.client.admin import Admin
+from kcli.client.admin.time_lookup import checked_offsets
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import LogPosition
 from kcli.clock import wall_clock_ms
@@ -126,5 +127,5 @@ def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicP
 
 
 def _positions(admin: Admin, times: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition]:
-    positions = admin.list_offsets(times) if times else {}
+    positions = checked_offsets(admin, times)
     return {partition: position for partition, position in positions.items() if isinstance(position, LogPosition)}

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import SAMPLE_BYTES, LogPosition, Lookup
 from kcli.client.model.results import broker_errors, successes
+from kcli.client.transport import request_trace
 from kcli.errors import BrokerError, Failure
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
@@ -28,6 +29,7 @@ MAX_FETCH_BYTES = 4 << 20  # of a partition
 MAX_CALL_BYTES = 16 << 20  # in memory at a time
 GROWTH = 8  # each round fetches this many times more of a partition
 EMPTY_ROUNDS = 3  # a new leader can return no data for a moment
+OFFSET_ADVICE = "Specify an offset instead of a time."
 
 
 class Logs(Protocol):
@@ -56,9 +58,13 @@ class FirstRecord(NamedTuple):
 class MissedRecord(BrokerError):
     """A log has a record at or after the time, but its broker does not find it, and reading has not reached it."""
 
-    def __init__(self, partition: TopicPartition) -> None:
-        message = f"{partition} has records at or after that time, but its broker does not find the first of them."
-        super().__init__(ErrorCode.OFFSET_NOT_AVAILABLE, message, "Specify an offset instead of a time.")
+    def __init__(self, partition: TopicPartition, *, may_read: bool = True) -> None:
+        message = f"The broker does not find the first record at or after that time, although {partition} has one."
+        if may_read:
+            super().__init__(ErrorCode.OFFSET_NOT_AVAILABLE, message, OFFSET_ADVICE)
+        else:
+            message += " Finding it requires Read permission on the topic."
+            super().__init__(ErrorCode.TOPIC_AUTHORIZATION_FAILED, message, OFFSET_ADVICE)
 
 
 class BatchTime(NamedTuple):
@@ -128,8 +134,45 @@ def check_no_record(
         repeated = successes(_look_up(logs, {partition: times[partition] for partition in newer}))
         results |= {partition: record for partition, record in repeated.items() if record.offset >= 0}
     missed = {partition: ranges[partition] for partition in newer if partition not in results}
-    results |= {partition: MissedRecord(partition) for partition in missed} | _search(logs, missed, times, max_bytes)
+    results |= {partition: MissedRecord(partition) for partition in missed}
+    for partition, record in _search(logs, missed, times, max_bytes).items():
+        is_denied = isinstance(record, BrokerError) and record.code == ErrorCode.TOPIC_AUTHORIZATION_FAILED
+        results[partition] = MissedRecord(partition, may_read=False) if is_denied else record
     results |= unproven | _search(logs, {partition: ranges[partition] for partition in unproven}, times, proof_bytes)
+    return results
+
+
+def checked_offsets(logs: Logs, times: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition | BrokerError]:
+    """Like `Admin.list_offsets`, with the corrections of `corrected`."""
+    positions = logs.look_up_offsets(list(times.items())) if times else {}
+    return {partition: position for (partition, _), position in corrected(logs, positions).items()}
+
+
+def corrected(
+    logs: Logs, positions: Mapping[Lookup, LogPosition | BrokerError]
+) -> dict[Lookup, LogPosition | BrokerError]:
+    """Replace each false -1 with the record's position, or else with MissedRecord.
+
+    This is for views and estimates. It reads little, and keeps the broker's answer if the check cannot run.
+    """
+    results = dict(positions)
+    unchecked: dict[TopicPartition, list[int]] = {}
+    for (partition, time_ms), position in sorted(successes(positions).items()):
+        if position.offset < 0 <= time_ms:
+            unchecked.setdefault(partition, []).append(time_ms)
+    while unchecked:
+        # If the answer is right for a partition's earliest time, it is right for the later times too.
+        earliest = {partition: times.pop(0) for partition, times in unchecked.items()}
+        with request_trace.optional_requests():
+            records = check_no_record(logs, earliest, max_bytes=PROOF_BYTES)
+        for partition, record in records.items():
+            if isinstance(record, MissedRecord):
+                results[partition, earliest[partition]] = record
+            elif isinstance(record, FirstRecord) and record.offset >= 0:
+                results[partition, earliest[partition]] = LogPosition(record.offset, record.timestamp_ms)
+            else:
+                unchecked[partition].clear()
+        unchecked = {partition: times for partition, times in unchecked.items() if times}
     return results
 
 
@@ -273,4 +316,4 @@ def _explained(partition: TopicPartition, error: BrokerError) -> BrokerError:
     if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
         return error
     message = f"The broker finds no record at or after that time in {partition}, and checking that requires Read"
-    return BrokerError(error.code, f"{message} permission on the topic.", "Specify an offset instead of a time.")
+    return BrokerError(error.code, f"{message} permission on the topic.", OFFSET_ADVICE)

@@ -55,6 +55,11 @@ class SegmentedLog(PartitionLog):
         batches = [data for _, data in self.batches if not header(data).is_control]
         return [record for data in batches for record in of_batch(data) if record.offset >= self.start]
 
+    def first_offset_at(self, time_ms):
+        """The right answer to a lookup by time, with the end offset for "no such record". Markers count."""
+        records = (record for _, data in self.batches for record in of_batch(data) if record.offset >= self.start)
+        return next((record.offset for record in records if record.timestamp >= time_ms), self.end)
+
     def list_offset(self, time):
         if time in (EARLIEST, LATEST):
             return LogPosition(self.start if time == EARLIEST else self.end)
@@ -82,6 +87,17 @@ class SegmentedLog(PartitionLog):
 
 def _first(records):
     return next((LogPosition(record.offset, record.timestamp) for record in records), NO_RECORD)
+
+
+def log_of(*segments, start=0, value=b"value"):
+    """A log with a batch for each timestamp."""
+    log = SegmentedLog()
+    for timestamps in segments:
+        log.roll()
+        for time_ms in timestamps:
+            log.append([time_ms], value)
+    log.purge(start)
+    return log
 
 
 def random_log(rng: random.Random) -> SegmentedLog:
@@ -134,6 +150,11 @@ class SegmentedLogs:
         self.calls.append("read_batches")
         if not self.may_read:
             return dict.fromkeys(offsets, BrokerError(ErrorCode.TOPIC_AUTHORIZATION_FAILED))
-        fetched = {partition: self.logs[partition].read(offset, max_bytes) for partition, offset in offsets.items()}
-        self.bytes_read += sum(map(len, fetched.values()))
-        return fetched
+        return {partition: self._read(self.logs[partition], offset, max_bytes) for partition, offset in offsets.items()}
+
+    def _read(self, log, offset, max_bytes):
+        if offset < log.start:
+            return BrokerError(ErrorCode.OFFSET_OUT_OF_RANGE)
+        data = log.read(offset, max_bytes)
+        self.bytes_read += len(data)
+        return data

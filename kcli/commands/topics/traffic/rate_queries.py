@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from kcli.brokers.offered import real_failures
 from kcli.client.admin import Admin
+from kcli.client.admin.time_lookup import checked_offsets, corrected
 from kcli.client.model import ConfigResource, Topic, TopicPartition, item_errors
 from kcli.client.model.groups import FailedItem
 from kcli.client.model.offsets import LogPosition, Lookup
@@ -47,7 +48,7 @@ def parse_since(text: str | None) -> int:
 
 
 def query_traffic(admin: Admin, described: Collection[Topic], since_ms: int) -> Traffic:
-    """Return the rates of these topics. It reads no records, and takes at least SAMPLE_MS."""
+    """Return the rates of these topics. It takes at least SAMPLE_MS."""
     led, failed = with_leaders(leaders_by_partition(described))
     period, sample_ms, logs = _sample_logs(admin, led, since_ms, failed)
     indexes = {topic.name: [partition.id for partition in topic.partitions] for topic in described}
@@ -99,7 +100,9 @@ def _sample_logs(
     period = Period(since_ms, wall_clock_ms())
     ends = positions(admin, starts, LATEST, failed)
     sizes = leader_bytes(admin, {partition: leaders[partition] for partition in ends}, failed)
-    firsts = positions(admin, [partition for partition, end in ends.items() if end.offset], since_ms, failed)
+    first_results = checked_offsets(admin, {partition: since_ms for partition, end in ends.items() if end.offset})
+    failed.update(broker_errors(first_results).items())
+    firsts = successes(first_results)
     if ends:
         admin.pause(max(0, period.end_ms + SAMPLE_MS - wall_clock_ms()) / 1000)
     sample_ms = max(SAMPLE_MS, wall_clock_ms() - period.end_ms)
@@ -129,7 +132,10 @@ def _check_timestamps(
     now_ms = wall_clock_ms()
     times = {partition: _times_to_check(log, periods[partition.topic], now_ms) for partition, log in logs.items()}
     lookups: set[Lookup] = {(partition, time_ms) for partition in times for time_ms in times[partition].values()}
-    results = admin.look_up_offsets(sorted(lookups)) if lookups else {}
+    results = dict(admin.look_up_offsets(sorted(lookups))) if lookups else {}
+    # The other lookups only search for odd timestamps, and usually find none.
+    deciding = [(key, times[key][name]) for key in times for name in ("first", "recent") if name in times[key]]
+    results |= corrected(admin, {lookup: results[lookup] for lookup in deciding})
     for (partition, _), error in broker_errors(results).items():
         failed[partition] = error
         logs.pop(partition, None)

@@ -4,25 +4,15 @@ import random
 
 import pytest
 
-from kcli.client.admin.time_lookup import PROOF_BYTES, FirstRecord, MissedRecord, check_no_record, find_first_records
+from kcli.client.admin.time_lookup import PROOF_BYTES, FirstRecord, MissedRecord, check_no_record, corrected, find_first_records
 from kcli.client.model import TopicPartition
+from kcli.client.model.offsets import LogPosition
 from kcli_protocol.errors import ErrorCode
-from tests.support.fake_brokers.segmented_log import LAST_MS, SegmentedLog, SegmentedLogs, random_log
+from tests.support.fake_brokers.segmented_log import LAST_MS, SegmentedLogs, log_of, random_log
 
 ORDERS = TopicPartition("orders", 0)
 LOOKUP, FETCH = "look_up_offsets", "read_batches"
 BOTH_VERSIONS = pytest.mark.parametrize("has_max_timestamp", [True, False], ids=["Kafka 3", "Kafka 2"])
-
-
-def log_of(*segments, start=0, value=b"value"):
-    """A log with a batch for each timestamp."""
-    log = SegmentedLog()
-    for timestamps in segments:
-        log.roll()
-        for time_ms in timestamps:
-            log.append([time_ms], value)
-    log.purge(start)
-    return log
 
 
 def find(logs, time_ms, **options):
@@ -91,6 +81,17 @@ def test_a_record_that_arrives_after_the_lookup_starts_no_search():
     logs = SegmentedLogs({ORDERS: log_of([10, 20, 30])})
     assert check_no_record(logs, {ORDERS: 25}) == {ORDERS: FirstRecord(2, 30)}
     assert FETCH not in logs.calls
+
+
+def test_a_view_corrects_each_false_answer_of_a_partition():
+    logs = SegmentedLogs({ORDERS: log_of([90], [20, 30], start=1)})
+    positions = corrected(logs, logs.look_up_offsets([(ORDERS, time_ms) for time_ms in (50, 15, 40, 25)]))
+    assert {time_ms: position.offset for (_, time_ms), position in positions.items()} == {15: 1, 25: 2, 40: -1, 50: -1}
+
+
+def test_a_view_keeps_the_brokers_answer_if_the_check_cannot_run():
+    logs = SegmentedLogs({ORDERS: log_of([10])}, has_max_timestamp=False, may_read=False)
+    assert corrected(logs, {(ORDERS, 20): LogPosition(-1)}) == {(ORDERS, 20): LogPosition(-1)}
 
 
 def test_a_leader_that_returns_no_data_proves_nothing():
