@@ -26,6 +26,7 @@ PRUNE_TESTS = "tests/unit/kcli/commands/manifest/test_pruning.py"
 CHANGE_TESTS = "tests/unit/kcli/changes/test_execution.py"
 LOSS_TESTS = "tests/unit/kcli/changes/test_losses.py"
 CONCURRENT_CHANGE_TESTS = "tests/unit/kcli/commands/test_concurrent_changes.py"
+TIME_CUT_TESTS = "tests/unit/kcli/commands/test_cuts_by_time.py"
 SELECTED_ONLY_TESTS = "tests/unit/kcli/commands/test_selections.py"
 OUTAGE_TESTS = "tests/unit/kcli/brokers/plan/test_outages.py"
 DEMOTION_TESTS = "tests/unit/kcli/reassignments/planner/test_demotion.py"
@@ -1341,6 +1342,38 @@ CHANGES = (
         new="resets.offsets_at_time(positions, list_offsets(admin, partitions, LATEST, errors))",
         harm="a record that arrives during a deletion or a reset counts as old",
         tests=(CONCURRENT_CHANGE_TESTS,),
+    ),
+    GuardBug(
+        name="no-such-record-is-believed",
+        file="kcli/client/admin/time_lookup.py",
+        old="not bounds.offsets or 0 <= bounds.newest.timestamp_ms < times[partition]",
+        new="True",
+        harm="a second purge by time deletes the whole partition, and a reset skips it",
+        tests=(TIME_CUT_TESTS,),
+    ),
+    GuardBug(
+        name="a-deletion-trusts-the-last-record",
+        file="kcli/topics/time_cuts.py",
+        old="if not record.is_proven:",
+        new="if False:",
+        harm="a large log whose last record is late loses its newer records",
+        tests=(TIME_CUT_TESTS,),
+    ),
+    GuardBug(
+        name="records-without-a-timestamp-count-as-old",
+        file="kcli/client/admin/time_lookup.py",
+        old="batch.head.count > 0 and min(batch.header_timestamps()) < 0",
+        new="False",
+        harm="a purge by time deletes records that have just arrived",
+        tests=(TIME_CUT_TESTS,),
+    ),
+    GuardBug(
+        name="a-reset-trusts-the-last-record",
+        file="kcli/groups/lookup.py",
+        old="proof_bytes=PROOF_BYTES",
+        new="proof_bytes=0",
+        harm="a reset skips the newer records before a late last record",
+        tests=(TIME_CUT_TESTS,),
     ),
     GuardBug(
         name="groups-share-the-offsets-of-a-time",

@@ -20,16 +20,19 @@ BROKER_CONFIGS = {"log.segment.bytes": "1048576", "log.retention.ms": "-1"}
 @pytest.fixture(scope="module", params=[kafka.VERSION, ZOOKEEPER_RELEASE])
 def cluster(request, tmp_path_factory):
     try:
-        with ReleaseCluster(request.param, tmp_path_factory.mktemp("kafka"), brokers=1, properties=BROKER_CONFIGS) as running:
+        with ReleaseCluster(
+            request.param, tmp_path_factory.mktemp("kafka"), brokers=1, properties=BROKER_CONFIGS
+        ) as running:
             yield running
     except kafka.Unavailable as reason:
         pytest.skip(str(reason))
 
 
 def run(cluster, line, code=0):
+    """Return the standard output and the standard error."""
     result = kcli(*line.split(), "--bootstrap-server", cluster.bootstrap, seconds=CALL_S)
     assert result.returncode == code, result.stderr
-    return result
+    return result.stdout.decode(), result.stderr.decode()
 
 
 def create(cluster, topic, ages_h):
@@ -44,18 +47,18 @@ def create(cluster, topic, ages_h):
 
 def reset_offset(cluster, topic):
     line = f"consumer-groups reset-offsets readers --topic {topic} --to-datetime=-3h --dry-run --output json"
-    return json.loads(run(cluster, line).stdout)["offsets"][0]["new_offset"]
+    return json.loads(run(cluster, line)[0])["offsets"][0]["new_offset"]
 
 
 def log_start(cluster, topic):
-    return int(run(cluster, f"get-offsets --topic {topic} --time earliest").stdout.rpartition(":")[2])
+    return int(run(cluster, f"get-offsets --topic {topic} --time earliest")[0].rpartition(":")[2])
 
 
 @pytest.mark.parametrize(("topic", "last_age_h"), [("ordered", 1), ("late", 7)])
 def test_a_purged_record_from_a_fast_clock_hides_no_newer_record(cluster, topic, last_age_h):
     create(cluster, topic, [0, 9, 8, 2, last_age_h])
     run(cluster, f"delete-records {topic} --before-offset 1 --yes")
-    assert run(cluster, f"get-offsets --topic {topic} --time=-3h").stdout == ""
+    assert run(cluster, f"get-offsets --topic {topic} --time=-3h")[0] == ""
     assert reset_offset(cluster, topic) == 3
     run(cluster, f"delete-records {topic} --before=-3h --yes")
     assert log_start(cluster, topic) == 3
@@ -63,9 +66,9 @@ def test_a_purged_record_from_a_fast_clock_hides_no_newer_record(cluster, topic,
 
 def test_a_segment_without_timestamps_hides_no_newer_record(cluster):
     create(cluster, "legacy", [None, None, 8, 2, 1])
-    lookup = run(cluster, "get-offsets --topic legacy --time=-3h")
-    assert lookup.stdout == ""
-    assert "legacy-0 (offset 3)" in lookup.stderr
+    out, err = run(cluster, "get-offsets --topic legacy --time=-3h")
+    assert out == ""
+    assert "legacy-0 (offset 3)" in err
     assert reset_offset(cluster, "legacy") == 3
-    assert "without a timestamp" in run(cluster, "delete-records legacy --before=-3h --yes", code=1).stderr
+    assert "without a timestamp" in run(cluster, "delete-records legacy --before=-3h --yes", code=1)[1]
     assert log_start(cluster, "legacy") == 0

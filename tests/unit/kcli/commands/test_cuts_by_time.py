@@ -85,7 +85,9 @@ def test_a_deletion_without_read_permission_needs_the_brokers_proof():
     log = log_of([10, 20])
     assert time_cuts.deletion_offsets(SegmentedLogs({ORDERS: log}, may_read=False), {ORDERS: 2}, 30) == {ORDERS: 2}
     with pytest.raises(Failure, match="requires Read permission"):
-        time_cuts.deletion_offsets(SegmentedLogs({ORDERS: log}, may_read=False, has_max_timestamp=False), {ORDERS: 2}, 30)
+        time_cuts.deletion_offsets(
+            SegmentedLogs({ORDERS: log}, may_read=False, has_max_timestamp=False), {ORDERS: 2}, 30
+        )
 
 
 def test_a_deletion_fails_if_a_log_is_too_large_to_check(monkeypatch):

@@ -4,7 +4,14 @@ import random
 
 import pytest
 
-from kcli.client.admin.time_lookup import PROOF_BYTES, FirstRecord, MissedRecord, check_no_record, corrected, find_first_records
+from kcli.client.admin.time_lookup import (
+    PROOF_BYTES,
+    FirstRecord,
+    MissedRecord,
+    check_no_record,
+    corrected,
+    find_first_records,
+)
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import LogPosition
 from kcli_protocol.errors import ErrorCode
