@@ -4,9 +4,10 @@ import time
 from collections.abc import Collection, Mapping
 
 from kcli.client.admin import Admin
-from kcli.client.admin.time_lookup import checked_offsets
+from kcli.client.admin.time_lookup import checked_offsets, corrected
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.model.offsets import LogPosition
+from kcli.client.model.results import successes
 from kcli.clock import wall_clock_ms
 from kcli.reassignments import queries
 from kcli.reassignments.rules.rates import (
@@ -89,10 +90,14 @@ def _later_samples(
 
 def _histories(admin: Admin, leaders: Mapping[TopicPartition, int], window_ms: int) -> dict[TopicPartition, LogHistory]:
     compacted, tiered = _compacted_and_tiered(admin, {topic for topic, _ in leaders})
-    starts = _positions(
-        admin, {partition: EARLIEST_LOCAL if partition.topic in tiered else EARLIEST for partition in leaders}
-    )
-    window_starts = _positions(admin, dict.fromkeys(starts, max(0, wall_clock_ms() - window_ms)))
+    since_ms = max(0, wall_clock_ms() - window_ms)
+    start_lookups = [(partition, EARLIEST_LOCAL if partition.topic in tiered else EARLIEST) for partition in leaders]
+    lookups = [*start_lookups, *((partition, since_ms) for partition in leaders)]
+    positions = successes(corrected(admin, admin.look_up_offsets(lookups))) if lookups else {}
+    starts = {lookup[0]: positions[lookup] for lookup in start_lookups if lookup in positions}
+    window_starts = {
+        partition: positions[partition, since_ms] for partition in starts if (partition, since_ms) in positions
+    }
     return {
         partition: LogHistory(sample, starts[partition].offset, window_starts[partition], partition.topic in compacted)
         for partition, sample in _samples(admin, {partition: leaders[partition] for partition in window_starts}).items()
@@ -127,5 +132,4 @@ def _samples(admin: Admin, leaders: Mapping[TopicPartition, int]) -> dict[TopicP
 
 
 def _positions(admin: Admin, times: Mapping[TopicPartition, int]) -> dict[TopicPartition, LogPosition]:
-    positions = checked_offsets(admin, times)
-    return {partition: position for partition, position in positions.items() if isinstance(position, LogPosition)}
+    return successes(checked_offsets(admin, times))

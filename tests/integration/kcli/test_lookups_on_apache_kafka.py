@@ -10,7 +10,7 @@ from tests.support.apache_kafka import kafka
 from tests.support.apache_kafka.kafka_releases import ZOOKEEPER_RELEASE, ReleaseCluster
 from tests.support.servers.broker import kcli
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.timeout(600)]
 HOUR_MS = 3_600_000
 CALL_S = 120
 VALUE = bytes(400_000)  # a segment holds two
@@ -47,7 +47,7 @@ def create(cluster, topic, ages_h):
 
 def reset_offset(cluster, topic):
     line = f"consumer-groups reset-offsets readers --topic {topic} --to-datetime=-3h --dry-run --output json"
-    return json.loads(run(cluster, line)[0])["offsets"][0]["new_offset"]
+    return json.loads(run(cluster, line)[0])["offsets"][0]["newOffset"]
 
 
 def log_start(cluster, topic):

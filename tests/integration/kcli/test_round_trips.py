@@ -31,8 +31,8 @@ BUDGETS = {
     "log-dirs --describe": 4,
     "brokers --output json": 8,
     "broker-api-versions": 3,
-    "get-offsets --time 1000000000000": 6,
-    "lag group-0 --interval 0": 15,
+    "get-offsets --time 1000000000000": 7,  # the last checks the partitions without such a record
+    "lag group-0 --interval 0": 16,
     "lag --interval 0": 11,
     "consumer-groups --describe --all-groups": 10,
     "consumer-groups --reset-offsets --all-groups --all-topics --to-offset 1 --execute": 18,
