@@ -135,7 +135,7 @@ def test_a_group_consumes_and_commits_the_transactions_of_several_producers(clus
         "--include (?i)ORDERS --num-records 200 --group billing --command-property isolation.level=read_committed",
     )
     assert (result["records"], result["joined_ms"] > 0) == (200, True)
-    cluster.wait_until_consumed("billing", timeout=5)
+    cluster.wait_until_consumed("billing")
 
 
 def test_rejected_records_are_counted_with_exit_code_1(cluster, kcli) -> None:

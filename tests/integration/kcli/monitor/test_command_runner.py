@@ -1,5 +1,6 @@
 """Commands run from the monitor, from confirmation prompt to audit log. A --help command stands in for a change."""
 
+import signal
 from pathlib import Path
 
 from kcli.client.admin import connect
@@ -144,7 +145,12 @@ def test_a_command_that_outlasts_the_shutdown_is_killed_with_an_unknown_result(t
     with ScriptedBroker({"Metadata": SILENCE}) as broker:
         cluster = MonitoredCluster("x", Connection((broker.address,), {}), (), connect)
         audited = AuditedCommand("1", "ann", "127.0.0.1", "cluster", "kcli topics --list")
-        runner.start(FormCommand(("topics", "--list"), Target("the cluster")), audited, cluster)
+        # The command inherits this mask, so it cannot end by the interrupt that precedes the kill.
+        mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+        try:
+            runner.start(FormCommand(("topics", "--list"), Target("the cluster")), audited, cluster)
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         until(lambda: broker.requests, 60, "the command's first request")
         runner.stop(timeout_s=0)
     assert [entry["event"] for entry in log.commands("cluster")] == ["unknown"]
