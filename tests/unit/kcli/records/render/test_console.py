@@ -145,11 +145,18 @@ def test_floats_as_java_prints_them(value: float, expected: str) -> None:
                 "headers": [{"key": "h1", "value": "v1"}, {"key": "h2", "value": "v2"}],
             },
         ),
-        (BARE, {"topic": "t", "partition": 3, "offset": 7, "key": None, "value": None}),
+        (
+            BARE,
+            {
+                "topic": "t", "partition": 3, "offset": 7, "timestamp": -1, "timestamp_type": "CreateTime",
+                "key": None, "value": None,
+            },
+        ),
         (
             Record(7, -1, b"\xff", "é\n".encode(), (("h", b"\xff"), ("i", None))),
             {
-                "topic": "t", "partition": 3, "offset": 7, "key_base64": "/w==", "value": "é\n",
+                "topic": "t", "partition": 3, "offset": 7, "timestamp": -1, "timestamp_type": "CreateTime",
+                "key_base64": "/w==", "value": "é\n",
                 "headers": [{"key": "h", "value_base64": "/w=="}, {"key": "i", "value": None}],
             },
         ),
