@@ -18,8 +18,10 @@ from kcli.command_line.option_types import ADDRESSES, FILE, INT, LONG, PAIRS, RA
 from kcli.command_line.options import GivenOptions
 from kcli.commands.console_producer import produce
 from kcli.commands.console_producer.request import (
+    AS_WRITTEN,
     KAFKA_RETRIES,
     LINE_READERS,
+    RESTORE,
     RETRIES,
     ProducerRequest,
     TuningOptions,
@@ -183,6 +185,12 @@ def _explain_values(words: Sequence[str]) -> str:
 )
 @click.option(
     "--ignore-partitions", is_flag=True, help="With --input json: ignore the partition field, and use the partitioner."
+)
+@click.option(
+    "--large-numbers",
+    type=click.Choice([RESTORE, AS_WRITTEN]),
+    help="With --input json, if a consumed line has other large numbers than its record: restore those that a tool "
+    "such as jq has rounded, or send them as written. Default: reject the line.",
 )
 @click.option(
     "--schema",

@@ -14,6 +14,8 @@ KAFKA_RETRIES = 3
 RETRIES = 25
 MIN_RATE = 1e-9  # beyond these limits, the times of a pace lose their precision
 MAX_RATE = 1e9
+RESTORE = "restore"  # the values of --large-numbers
+AS_WRITTEN = "as-written"
 
 
 class TuningOptions(NamedTuple):
@@ -51,6 +53,7 @@ class ProducerRequest(NamedTuple):
     sync: bool
     input: str
     ignore_partitions: bool
+    large_numbers: str | None
     schema: str | None
     skip_message_on_error: bool
     print_offsets: bool

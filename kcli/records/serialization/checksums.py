@@ -65,7 +65,17 @@ def has_exact_value(checksum: object, decoded: JsonValue) -> bool:
     """Return whether this is the printed value, with all its digits."""
     sums = _of_decoded(checksum)
     text = exact_json.dumps(decoded)
-    return bool(sums) and (sums[0] == _crc(text) or sums[0] == _of_json(text, _DIGITS))
+    if not sums or sums[0] == _crc(text):
+        return bool(sums)
+    if len(sums) == 1 and rounded_numbers.large_integers(decoded):  # DOUBLES alone says nothing about their digits
+        return False
+    return sums[0] == _of_json(text, _DIGITS)
+
+
+def shows_rounding(checksum: object, decoded: JsonValue) -> bool:
+    """Return whether this is the printed value, except that some of its integers are rounded."""
+    has_digits = len(_of_decoded(checksum)) > 1
+    return has_digits and bool(has_same_value(checksum, decoded)) and not has_exact_value(checksum, decoded)
 
 
 def had_digits_to_lose(checksum: object) -> bool:

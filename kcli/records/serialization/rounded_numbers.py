@@ -4,7 +4,8 @@ import re
 from collections import defaultdict
 from collections.abc import Iterator
 from decimal import Decimal
-from typing import TypeGuard
+from functools import cached_property
+from typing import NamedTuple, TypeGuard
 
 from kcli.records.serialization import JsonValue
 from kcli.text import exact_json
@@ -34,13 +35,6 @@ def may_be_rounded(integer: int) -> bool:
     return integer in _texts_of_double(Decimal(integer))
 
 
-def shows_rounding(edited: JsonValue, original: JsonValue) -> bool:
-    """Return whether a large integer of `original` is missing in `edited`, which has its rounded text instead."""
-    numbers = set(map(_decimal, _numbers(edited)))
-    missing = set(map(Decimal, large_integers(original))) - numbers
-    return any(not numbers.isdisjoint(_texts_of_double(integer)) for integer in missing)
-
-
 def rounded_in_text(text: bytes) -> set[int]:
     """Return the large integers of a text that may have been rounded, without their signs."""
     integers = map(int, _LONG_DIGITS.findall(text))
@@ -51,44 +45,104 @@ def strings(value: JsonValue) -> list[str]:
     return [leaf for leaf in _leaves(value) if isinstance(leaf, str)]
 
 
-class Restoration:
-    """Gives an edited value the numbers of its original again, wherever a tool has only rounded or reworded them.
+class ChangedNumber(NamedTuple):
+    """A large number that is not as it was consumed.
 
-    value           the edited value with these numbers
-    has_digits      whether an integer has got back digits that were lost
-    has_exact_edit  whether an integer has other last digits, which no tool that rounds can print
-    doubtful        the numbers that may have been rounded, and have no single origin
+    consumed    the number that it has replaced, if that is known
+    is_rounded  whether rounding alone explains the difference, so that the original can be restored
     """
 
-    def __init__(self, edited: JsonValue, original: JsonValue) -> None:
-        self.has_exact_edit = False
-        self.doubtful = list[float]()
-        self._originals = defaultdict[float, list[float]](list)
-        for number in _numbers(original):
-            self._originals[float(number)].append(number)
-        self.value = self._restore(edited, original)
-        self.has_digits = not set(large_integers(self.value)) <= set(_numbers(edited))
+    field: str
+    written: JsonValue
+    consumed: JsonValue = None
+    is_rounded: bool = False
 
-    def _restore(self, edited: JsonValue, original: JsonValue) -> JsonValue:
-        if is_unedited(original, edited):
+
+class Comparison:
+    """Compares the numbers of an edited value with those of its original. `field` is the name of the whole value.
+
+    A large number is an integer from 2^53 on, or a fraction that loses digits if it is printed as a double.
+
+    value    the edited value, in which a number that is only reworded has its original text again. So has a large
+             number that is only rounded, if `restores` is set
+    changes  the large numbers that are rounded, and the large integers that are new
+    """
+
+    def __init__(self, edited: JsonValue, original: JsonValue, field: str, *, restores: bool = False) -> None:
+        self.changes = list[ChangedNumber]()
+        self._edited = edited
+        self._original = original
+        self._restores = restores
+        self.value = self._compare(edited, original, field, is_aligned=True)
+
+    def _compare(self, edited: JsonValue, original: JsonValue, field: str, *, is_aligned: bool) -> JsonValue:
+        """`is_aligned` is false within an edited list, whose items may have moved."""
+        if exact_json.dumps(edited) == exact_json.dumps(original) and is_aligned:
             return original
         if isinstance(edited, dict):
             fields = original if isinstance(original, dict) else {}
-            return {name: self._restore(item, fields.get(name)) for name, item in edited.items()}
-        if isinstance(edited, list):  # an edit may have moved its items
-            return [self._restore(item, None) for item in edited]
-        return self._origin_of(edited) if _is_number(edited) else edited
+            names = fields if is_unedited(original, edited) else edited
+            return {
+                name: self._compare(edited[name], fields.get(name), f"{field}.{name}", is_aligned=is_aligned)
+                for name in names
+            }
+        if isinstance(edited, list):
+            items = original if isinstance(original, list) and len(original) == len(edited) else [None] * len(edited)
+            is_aligned = is_aligned and is_unedited(original, edited)
+            return [
+                self._compare(item, items[index], f"{field}[{index}]", is_aligned=is_aligned)
+                for index, item in enumerate(edited)
+            ]
+        if _is_number(edited):
+            return self._compare_number(edited, original, field, is_aligned=is_aligned)
+        return edited
 
-    def _origin_of(self, number: float) -> float:
-        similar = self._originals.get(float(number), ())
-        origins = {_decimal(origin): origin for origin in similar if _is_same_number(origin, number)}
-        if len(origins) > 1 or (not origins and any(map(may_be_rounded, large_integers(number)))):
-            self.doubtful.append(number)
-        elif origins and _decimal(number) not in origins:
-            return next(iter(origins.values()))
-        elif similar and not origins and large_integers(number):
-            self.has_exact_edit = True
+    def _compare_number(self, number: float, replaced: JsonValue, field: str, *, is_aligned: bool) -> float:
+        if _is_number(replaced) and _is_same_number(replaced, number) and (is_aligned or not _is_large(replaced)):
+            origins = [replaced]
+        else:
+            origins = self._possible_origins(number)
+        if len(origins) == 1:
+            (origin,) = origins
+            if _decimal(origin) == _decimal(number):
+                return origin if origin is replaced else number
+            if not _is_large(origin):
+                return origin
+            self.changes.append(ChangedNumber(field, number, origin, is_rounded=True))
+            return origin if self._restores else number
+        if large_origins := [
+            origin for origin in origins if _is_large(origin) and _decimal(origin) != _decimal(number)
+        ]:
+            self.changes.append(ChangedNumber(field, number, large_origins[0]))
+        elif not origins and abs(number) >= FIRST_INEXACT_INTEGER and (type(number) is int or large_integers(replaced)):
+            self.changes.append(ChangedNumber(field, number, replaced if _is_number(replaced) else None))
         return number
+
+    def _possible_origins(self, number: float) -> list[float]:
+        """Return the original's numbers that may have been moved or copied, and then printed as `number`."""
+        exact = _decimal(number)
+        similar = self._originals_by_double.get(float(number), {})
+        origins = {decimal: origin for decimal, origin in similar.items() if _is_same_number(origin, number)}
+        if exact in origins and origins.keys() <= self._edited_numbers:  # nothing that rounds to it is missing
+            return [origins[exact]]
+        return list(origins.values())
+
+    @cached_property
+    def _originals_by_double(self) -> dict[float, dict[Decimal, float]]:
+        originals = defaultdict[float, dict[Decimal, float]](dict)
+        for number in _numbers(self._original):
+            originals[float(number)][_decimal(number)] = number
+        return originals
+
+    @cached_property
+    def _edited_numbers(self) -> set[Decimal]:
+        return set(map(_decimal, _numbers(self._edited)))
+
+
+def _is_large(number: float) -> bool:
+    if type(number) is int:
+        return abs(number) >= FIRST_INEXACT_INTEGER
+    return _decimal(number) != Decimal(repr(float(number)))
 
 
 def _numbers(value: JsonValue) -> Iterator[float]:

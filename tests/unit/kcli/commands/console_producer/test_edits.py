@@ -13,7 +13,6 @@ import pytest
 from kcli.errors import Failure
 from kcli.records.registry import AVRO, JSON, PROTOBUF
 from kcli.records.serialization.formats import Format
-from kcli.records.serialization.rounded_numbers import large_integers, may_be_rounded
 from kcli_protocol.records.batch import Record
 from tests.support.running.record_lines import consumed_lines, produced_records, saved_registry
 from tests.support.sample_data.versioned_topics import FRAMINGS, ID_HEADER, NOTE, OLD_NOTE, SUBJECT, Topic
@@ -78,24 +77,20 @@ def test_an_edit_of_a_record_with_a_schema_changes_one_field(schema_type, framin
             lines = consumed_lines([written.record for written in originals], topic.schemas, value_format=value_format)
             edits = [edited(line, with_new_note) for line in lines]
             loses_id = framing is not None and way in ("file", "json")
-            # Without the bytes, an integer such as 2**60 cannot be told from a rounded one.
-            integers = large_integers([written.fields for written in originals])
-            is_doubtful = loses_id and any(map(may_be_rounded, integers))
             if loses_id:
                 with pytest.raises(Failure, match=f"Line {len(lines) + 1}: the value would lose its schema ID"):
                     produced_records([*lines, edits[seed % len(edits)]], options)
                 restored = [(record.value, record.headers) for record in produced_records(lines, options)[0]]
                 assert restored == [(written.record.value, tuple(written.record.headers)) for written in originals]
                 edits = [without(line, "value", "value_base64", "headers") for line in edits]
-            if is_doubtful:
-                edits = [without(line, "value_checksum") for line in edits]
+                options += " --large-numbers as-written"  # without their bytes, the numbers cannot be compared
             records, warnings = produced_records(edits, options, registry_url)
             for written, record in zip(originals, records, strict=True):
                 fields, has_id = read_by_application(topic, written, record)
                 assert fields == written.fields | {NOTE: NEW_NOTE}, (seed, way, written)
                 assert list(map(type, fields.values())) == list(map(type, written.fields.values())), (seed, way)
                 assert has_id == (framing is not None and not loses_id), (seed, way, written)
-            assert ["may have been rounded" in warning for warning in warnings] == [True] * is_doubtful, (seed, way)
+            assert warnings == [], (seed, way)
 
 
 def random_item(rng, depth):

@@ -29,16 +29,24 @@ def registry_url(tmp_path_factory):
     return saved_registry(SCHEMAS, tmp_path_factory.mktemp("schemas"))
 
 
-def test_unedited_lines_need_no_format_even_if_a_tool_has_rounded_their_numbers(registry_url):
+def test_unedited_lines_need_no_format(registry_url):
     lines = [
         LINE,
         *consumed_lines([RECORD], SCHEMAS, key_format=Format("long"), value_format=Format("hex")),
         *consumed_lines([RECORD], SCHEMAS, value_format=Format(subject="s")),
         *consumed_lines([RECORD], SCHEMAS, notation=Notation.CONFLUENT),
-        *(LINE.replace(b"%d" % LARGE, rounded) for rounded in (b"1152921504606847000", b"1.152921504606847e+18")),
     ]
     records, warnings = produced_records(lines, "", registry_url)
     assert ({(record.key, record.value) for record in records}, warnings) == ({(RECORD.key, RECORD.value)}, [])
+
+
+@pytest.mark.parametrize("rounded", [b"1152921504606847000", b"1.152921504606847e+18"])
+def test_a_rounded_line_keeps_its_bytes_on_request(registry_url, rounded):
+    line = LINE.replace(b"%d" % LARGE, rounded)
+    with pytest.raises(Failure, match=f"but was consumed as {LARGE}"):
+        produced_records([line], "", registry_url)
+    (record,), _ = produced_records([line], "--large-numbers restore", registry_url)
+    assert record.value == RECORD.value
 
 
 @pytest.mark.parametrize("number", [7, LARGE + 1])
@@ -46,7 +54,7 @@ def test_an_edit_needs_the_schema(registry_url, number):
     edit = LINE.replace(b"%d" % LARGE, b"%d" % number)
     with pytest.raises(Failure, match=f'read it as {{"n":{LARGE}}}, not as its value_decoded'):
         produced_records([edit], "", registry_url)
-    (record,), _ = produced_records([edit], "--schema s", registry_url)
+    (record,), _ = produced_records([edit], "--schema s --large-numbers as-written", registry_url)
     assert record.value == framing.prefix(1) + b"\2" + framing.varint(number)
 
 
@@ -182,7 +190,7 @@ def test_a_restore_without_the_registry_accepts_lines_that_a_tool_has_reworded(r
     value = schema_encoder(schemas, "s").encode({"a": -0.0, "b": 5.0, "c": 1e17, "d": LARGE, "e": "ü"})
     (line,) = consumed_lines([Record(0, 0, None, value, ())], schemas)
     line = changed(line, value_decoded="HERE").replace(b'"HERE"', reworded.encode())
-    assert produced_records([line], "")[0][0].value == value
+    assert produced_records([line], "--large-numbers restore")[0][0].value == value
 
 
 def test_lines_that_were_printed_with_a_schema_file_need_it_only_after_an_edit(tmp_path):

@@ -4,7 +4,10 @@ import json
 
 import pytest
 
+from kcli.client.connection import Connection
 from kcli.commands.console_producer.encoding import EncodingParser
+from kcli.commands.console_producer.large_numbers import LargeNumberCheck
+from kcli.commands.console_producer.raw_fields import RawFieldReader
 from kcli.errors import Failure
 from kcli.records.consoles.decoding_formatter import DecodingFormatter
 from kcli.records.plan.json_records import JsonRecordParser
@@ -55,7 +58,10 @@ def printed(value):
 
 
 def parser_for(subject, message_type=None, part="value"):
-    return EncodingParser(JsonRecordParser(encoded=[part]), {part: schema_encoder(SCHEMAS, subject, message_type)})
+    encoders = {part: schema_encoder(SCHEMAS, subject, message_type)}
+    connection = Connection((), {"schema.registry.url": ""})
+    large_numbers = LargeNumberCheck(None, RawFieldReader(connection, "t", encoders), encoders)
+    return EncodingParser(JsonRecordParser(encoded=[part]), encoders, large_numbers)
 
 
 @pytest.mark.parametrize(

@@ -60,6 +60,18 @@ def test_partition_and_timestamp_may_be_json_floats_or_strings() -> None:
     assert parse('{"value": "a", "partition": "3", "timestamp": 1.7698608e12}') == expected
 
 
+def test_a_line_without_a_timestamp_gets_the_current_time_even_if_it_was_consumed() -> None:
+    lines = [b'{"offset": 7, "value": "a"}', b'{"offset": 8, "value": "a", "timestamp": null}']
+    parser = JsonRecordParser()
+    assert [parser.parse(line, 1).timestamp_ms for line in lines] == [None, None]
+    assert list(parser.parse_together(lines).timestamps_ms) == [None, None]
+
+
+@pytest.mark.parametrize("timestamp", ["-1", "-1.0", '"-1"'])
+def test_a_record_can_have_no_timestamp(timestamp: str) -> None:
+    assert parse(f'{{"value": "a", "timestamp": {timestamp}}}') == ParsedRecord(None, b"a", (), None, -1)
+
+
 def test_the_first_timestamp_in_seconds_gets_a_warning() -> None:
     parser = JsonRecordParser()
     first, second = (parser.parse(b'{"value": "a", "timestamp": 1769860800}', number) for number in (1, 2))
