@@ -11,7 +11,7 @@ from kcli.clones.plan import Clone, ClonedPartition, ClonedTopic, Conflict, Requ
 from kcli.clones.source_cluster import Selection
 from kcli.cluster.offline.stopped_cluster import StoppedCluster
 from kcli.errors import few_of
-from kcli.records.ranges.offset_range import Bounds, OffsetRange
+from kcli.records.ranges.offset_range import Bounds, Cut, OffsetRange
 from kcli.records.ranges.source import RangeSource
 from kcli_protocol.special_timestamps import LATEST
 
@@ -22,6 +22,7 @@ class Comparison:
     topics           the clone's topics after this run
     new, continued   the topics of this run, as they are at the source
     local_records    by partition, the first offset of the local records that are to be discarded
+    cuts             the cuts of the partitions, after `ranges`
     conflicts        the names of the topics and partitions that are left as they are
     """
 
@@ -34,6 +35,7 @@ class Comparison:
         self.topics = dict(clone.topics)
         self.new: list[Topic] = []
         self.continued: list[Topic] = []
+        self.cuts: list[Cut] = []
         self.local_records: dict[TopicPartition, int] = {}
         self.conflicts: dict[Conflict, list[str]] = defaultdict(list)
         for name, source in selection.topics.items():
@@ -87,9 +89,13 @@ class Comparison:
         ranges = []
         for own_bounds, partitions in partitions_by_bounds.items():
             with_ends = own_bounds._replace(until_ms=bounds.until_ms, until_offset=bounds.until_offset)
-            for part in source.resolve(partitions, with_ends):
+            for part, rest in source.cuts(partitions, with_ends):
                 start = positions[part.topic_partition] if self._has_start(part.topic_partition) else part.start
                 ranges.append(part._replace(start=start, end=max(start, part.end)))
+                # The late records are compared with all that the clone has, and exclude those that it has.
+                first = self.topics[part.topic].partition(part.partition).start
+                whole = part._replace(start=min(part.end, part.start if first is None else first))
+                self.cuts.append(Cut(whole, rest._replace(start=max(start, rest.start))))
         return sorted(ranges)
 
     def _has_start(self, partition: TopicPartition) -> bool:

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kcli.client.model import ZERO_ID, ConfigEntry, Topic, TopicPartition
 from kcli.client.model.groups import CommittedOffset
-from kcli.records.ranges.offset_range import Bounds, OffsetRange
+from kcli.records.ranges.offset_range import Bounds, LateRecords, OffsetRange
 
 READ_COMMITTED = "read_committed"
 READ_UNCOMMITTED = "read_uncommitted"
@@ -102,6 +102,7 @@ class Request(NamedTuple):
     isolation_level: str | None = None
     schemas: bool = False
     discard_local: bool = False
+    counts_late_records: bool = True
     yes: bool = False
 
 
@@ -138,6 +139,7 @@ class Outcome(NamedTuple):
     groups: Mapping[str, int]
     schemas: int | None
     failures: tuple[str, ...]
+    late: Sequence[LateRecords] = ()
 
 
 def local_configs(source: Iterable[ConfigEntry]) -> dict[str, str]:

@@ -108,6 +108,7 @@ def data(outcome: Outcome) -> object:
             for part in outcome.partitions
         ],
         "deletedAtSource": [_range_data(deleted) for deleted in outcome.deleted],
+        "lateRecords": [part.data() for part in outcome.late],
         "groups": [{"group": group, "partitions": count} for group, count in outcome.groups.items()],
         "schemas": outcome.schemas,
         "failed": list(outcome.failures),

@@ -6,6 +6,7 @@ then group offsets. The next run reads its progress from the logs.
 
 import os
 import shutil
+from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from typing import NamedTuple
@@ -30,9 +31,10 @@ from kcli.cluster.offline.stopped_cluster import StoppedCluster, TopicDefinition
 from kcli.command_line import connecting
 from kcli.errors import NO_BROKER, ClusterChanged, ConfigurationError, Failure, Unreachable, few_of
 from kcli.printing import print_message
+from kcli.records.ranges import late_records
 from kcli.records.ranges import options as range_options
 from kcli.records.ranges.identity import Replaced
-from kcli.records.ranges.offset_range import OffsetRange, describe_size, total
+from kcli.records.ranges.offset_range import Cut, LateRecords, OffsetRange, describe_size, total
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource, UnknownTopic
 from kcli.text.units import count_of, format_size
@@ -163,6 +165,7 @@ class _Run:
             raise Failure("\n".join(failures))
         starts = self._source.ranges.log_positions({part.topic_partition: part.start for part in ranges})
         ranges = self._confirm(ranges, comparison)
+        late = self._late_records(comparison)
         # The prompt may have been open for a long time.
         self._source.ranges.check_unchanged(starts)
         copied = {part.topic_partition for part in ranges}
@@ -181,6 +184,10 @@ class _Run:
         ends = {tp: clone.topics[tp.topic].partition(tp.partition)._replace(end=log.end) for tp, log in logs.items()}
         state.save(self._cluster, plan.with_partitions(clone, ends))
         self._warn(logs, groups)
+        if late_records.is_failure(late):
+            failures += (late_records.describe(late, late_records.COPY_ADVICE),)
+        elif late:
+            print_message(late_records.describe(late, late_records.COPY_ADVICE))
         partitions = [CopiedPartition(log, copier.records[tp], copier.bytes[tp]) for tp, log in logs.items()]
         counts = {group: len(offsets) for group, offsets in groups.items()}
         schema_count = self._source.schemas.count if self._source.schemas else None
@@ -191,7 +198,22 @@ class _Run:
             groups=counts,
             schemas=schema_count,
             failures=failures,
+            late=late,
         )
+
+    def _late_records(self, comparison: Comparison) -> list[LateRecords]:
+        """Return the late records of each topic's time range, which begins where the topic was first cloned."""
+        request = self._request
+        if request.bounds.until_ms is None or not request.counts_late_records:
+            return []
+        cuts_by_start = defaultdict[int | None, list[Cut]](list)
+        for cut in comparison.cuts:
+            cuts_by_start[comparison.topics[cut.offsets.topic].bounds.since_ms].append(cut)
+        late = []
+        for since_ms, cuts in cuts_by_start.items():
+            bounds = request.bounds._replace(since_ms=since_ms)
+            late += late_records.find(self._source.ranges, cuts, bounds, rate=request.rate)
+        return sorted(late)
 
     def _confirm(self, ranges: list[OffsetRange], comparison: Comparison) -> list[OffsetRange]:
         """Print the estimated size of the offset ranges to clone, and prompt for confirmation if it is large.

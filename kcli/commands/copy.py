@@ -90,6 +90,7 @@ def _group_names(ctx: click.Context, param: click.Parameter, lists: tuple[str, .
     "--keep-schema-ids", is_flag=True, help="Copy schema IDs unchanged, without checking the target registry."
 )
 @range_options.bounds
+@range_options.no_read_to_end
 @range_options.offset_bounds
 @click.option(
     "--partition",

@@ -10,6 +10,7 @@ import click
 
 from kcli.client.connection import Connection
 from kcli.command_line import options
+from kcli.command_line.option_types import PAST_TIME, TIME
 from kcli.command_line.options import GivenOptions
 from kcli.dead_letters.replay import Replay, ReplayRules
 from kcli.dead_letters.selection_options import SelectionOptions, select_records
@@ -21,6 +22,7 @@ from kcli.records.ranges import options as range_options
 from kcli.records.serialization.decoder import record_decoder
 from kcli.records.serialization.formats import Format
 from kcli.report import Report
+from kcli.text.parse_timestamps import EXAMPLES as TIME_EXAMPLES
 
 EXAMPLES = """
     kcli dead-letters orders.DLT
@@ -67,8 +69,10 @@ _selecting = options.together(
     ),
     range_options.filters,
     format_options.key_format,
-    range_options.since,
-    range_options.until,
+    click.option("--since", type=PAST_TIME, help=f"Only records with this timestamp or a later one: {TIME_EXAMPLES}."),
+    click.option("--until", type=TIME, help="Only records with an earlier timestamp."),
+    range_options.read_to_end,
+    range_options.no_read_to_end,
     click.option("--origin-header", metavar="NAME", help="A custom header that contains the origin topic."),
     click.option("--reason-header", metavar="NAME", help="A custom header that contains the exception."),
     options.yes,

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
-from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.offset_range import OffsetRange, merged
 
 
 class TargetHistory(NamedTuple):
@@ -49,14 +49,3 @@ class CopyHistory(NamedTuple):
         for tp in records.keys() & targets.keys():
             targets[tp] = targets[tp]._replace(records=targets[tp].records + records[tp])
         return self._replace(ranges=merged([*self.ranges, *ranges]), left=merged([*self.left, *left]), targets=targets)
-
-
-def merged(ranges: Iterable[OffsetRange]) -> tuple[OffsetRange, ...]:
-    """Sort ranges that do not overlap, join the adjacent ones, and drop the empty ones."""
-    result = list[OffsetRange]()
-    for part in sorted(ranges):
-        if result and (result[-1].topic_partition, result[-1].end) == (part.topic_partition, part.start):
-            result[-1] = result[-1]._replace(end=part.end)
-        elif part.length:
-            result.append(part)
-    return tuple(result)

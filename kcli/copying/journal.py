@@ -6,9 +6,9 @@ from typing import Any, NamedTuple
 from kcli.changes.journal import Document
 from kcli.client.consumer.truncation import LogPosition
 from kcli.client.model import TopicPartition
-from kcli.copying.history import CopyHistory, TargetHistory, merged
+from kcli.copying.history import CopyHistory, TargetHistory
 from kcli.copying.plan import Comparison, LeftRecords, RangeEnds, Route, Totals
-from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.offset_range import OffsetRange, merged
 from kcli.records.resumable.target_writer import WriteStart
 
 

@@ -4,21 +4,14 @@ from collections.abc import Sequence
 
 from kcli.client.model import TopicPartition
 from kcli.copying.journal import CopyState
-from kcli.records.ranges.offset_range import Bounds, OffsetRange
+from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.source import SAMPLE_BYTES, RangeSource
-from kcli_protocol.special_timestamps import LATEST
 
 
-def resolve(
-    source: RangeSource, partitions: Sequence[TopicPartition], bounds: Bounds
-) -> tuple[list[OffsetRange], frozenset[TopicPartition]]:
-    """Return the ranges within `bounds`, and the partitions in which a record after --until ends the range."""
-    # These come first, so that a record that arrives meanwhile is not taken for one that has ended a range.
-    log_ends = {} if bounds.until_ms is None else source.offsets(dict.fromkeys(partitions, LATEST))
-    ranges = source.resolve(partitions, bounds)
-    return ranges, frozenset(
-        part.topic_partition for part in ranges if part.end < log_ends.get(part.topic_partition, 0)
-    )
+def ended_at_markers(source: RangeSource, left: Sequence[OffsetRange]) -> set[TopicPartition]:
+    """Return the partitions whose ranges end at a commit marker. In the journals of 3.0.0, that counts as a cut."""
+    ends = source.existing_parts([part._replace(start=part.end, end=part.end + 1) for part in left]) if left else []
+    return {batch.topic_partition for batch in source.read(ends, markers=True) if batch.head.is_control}
 
 
 def cut_off(

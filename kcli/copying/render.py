@@ -9,7 +9,7 @@ from kcli.copying.plan import LeftRecords, Route, Totals
 from kcli.copying.schema_ids import SchemaUse
 from kcli.errors import few_lines, few_of
 from kcli.records.ranges.key_hash import KeyHash
-from kcli.records.ranges.offset_range import Estimate, OffsetRange, describe_size
+from kcli.records.ranges.offset_range import Estimate, LateRecords, OffsetRange, describe_size
 from kcli.text.joining import join_lines
 from kcli.text.units import count_of, format_duration, format_size
 
@@ -70,6 +70,7 @@ class CopyPlan(NamedTuple):
     is_repeated: bool
     warnings: Sequence[str]
     subjects: Sequence[str] = ()
+    late: Sequence[LateRecords] = ()
 
 
 class CopyResult(NamedTuple):
@@ -433,6 +434,7 @@ def data(plan: CopyPlan, result: CopyResult | None) -> dict[str, object]:
         ],
         "ranges": [_range_data(offset_range) for offset_range in plan.ranges],
         "estimate": {"records": plan.estimate.records, "bytes": plan.estimate.bytes, "exact": plan.estimate.is_exact},
+        "lateRecords": [part.data() for part in plan.late],
         "subjects": list(plan.subjects),
         "result": result and _result_data(result),
         "warnings": list(dict.fromkeys([*plan.warnings, *(result.warnings if result else ())])),

@@ -70,6 +70,7 @@ class CopyOptions(NamedTuple):
     groups: tuple[str, ...]
     follow: bool
     limit_rate: str | None
+    no_read_to_end: bool
     no_verify: bool
     restart: bool
     allow_duplicates: bool
@@ -115,6 +116,7 @@ class CopyRequest(NamedTuple):
     is_since_fixed: bool = False
     groups: Sequence[str] = ()
     key_format: Format = Format()
+    counts_late_records: bool = True
 
 
 def copy_request(
@@ -157,6 +159,7 @@ def copy_request(
         follow=typed.follow,
         verify=not typed.no_verify,
         restart=typed.restart,
+        counts_late_records=not typed.no_read_to_end,
         allows_duplicates=typed.allow_duplicates,
         dry_run=typed.dry_run,
         yes=typed.yes,

@@ -1,5 +1,7 @@
 """Decides where a run of a copy begins, from its options and the journal of earlier runs."""
 
+from collections.abc import Sequence
+
 from kcli.client.consumer.truncation import LogPosition
 from kcli.client.model import TopicPartition
 from kcli.copying import plan, range_limits, render
@@ -8,16 +10,20 @@ from kcli.copying.journal import CopyState
 from kcli.copying.request import CopyRequest
 from kcli.copying.risks import Risks
 from kcli.errors import ConfigurationError
+from kcli.records.ranges.offset_range import Cut
 
 
-def initial_state(request: CopyRequest, clusters: CopyClusters, risks: Risks, earlier: CopyState | None) -> CopyState:
+def initial_state(
+    request: CopyRequest, clusters: CopyClusters, risks: Risks, cuts: Sequence[Cut], earlier: CopyState | None
+) -> CopyState:
     """Return the initial state of this copy, resuming from the journaled state `earlier` if there is one.
 
     Raises Failure if the source or the target has lost records since the earlier run.
     """
     source = clusters.source
     read = dict[TopicPartition, LogPosition]()
-    ranges, ended = range_limits.resolve(source, clusters.partitions, request.bounds)
+    ranges = [cut.offsets for cut in cuts]
+    ended = frozenset(part.topic_partition for part, rest in cuts if part.end < rest.end)
     chosen_ends = {part.topic_partition: part.end for part in ranges}
     if request.follow and any(part.start < (request.bounds.from_offset or 0) for part in ranges):
         message = f"--follow cannot start at offset {request.bounds.from_offset}: a partition ends before it."
@@ -31,6 +37,8 @@ def initial_state(request: CopyRequest, clusters: CopyClusters, risks: Risks, ea
         # A position is exact only if a record before it was read.
         begun = {tp for tp, position in earlier.read.items() if position.is_exact and request.is_since_fixed}
         ended_earlier = plan.ended_earlier(earlier.ends, request.bounds.until_ms)
+        shorter = [left for tp, left in earlier.remaining.items() if tp in ended_earlier and left.end < chosen_ends[tp]]
+        ended_earlier -= range_limits.ended_at_markers(source, shorter)
         ranges = plan.remaining_ranges(
             ranges,
             request.bounds,

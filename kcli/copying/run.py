@@ -16,7 +16,8 @@ from kcli.copying.retention import RetentionCheck
 from kcli.copying.risks import Risks
 from kcli.copying.routing import Router
 from kcli.copying.transfer import Transfer
-from kcli.records.ranges.offset_range import OffsetRange, total
+from kcli.records.ranges import late_records
+from kcli.records.ranges.offset_range import Cut, LateRecords, OffsetRange, total
 from kcli.records.ranges.options import confirm_size
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.resumable.run_journal import RunJournal
@@ -61,8 +62,10 @@ class _CopyRun:
         earlier = earlier and earlier._replace(history=journal.history_of(earlier))
         # A transaction that ends after the ranges are chosen has still cut them short.
         self._check_open_transactions()
-        state = initial_state(request, self._clusters, self._risks, earlier)
+        cuts = self._clusters.source.cuts(self._clusters.partitions, request.bounds)
+        state = initial_state(request, self._clusters, self._risks, cuts, earlier)
         copy_plan = self._plan(creations, earlier, list(state.remaining.values()))
+        copy_plan = copy_plan._replace(late=self._late_records(cuts))
         schemas = None if request.keeps_schema_ids else self._plan_schemas(copy_plan)
         state = state._replace(partitioners=self._router.partitioners)
         if request.groups and schemas and earlier:
@@ -101,6 +104,17 @@ class _CopyRun:
         if prompt.lines and not prompt.yes:
             return report._replace(advice=f"{render.NEEDS_CONFIRMATION} {advice}")
         return report
+
+    def _late_records(self, cuts: Sequence[Cut]) -> list[LateRecords]:
+        """Find the late records behind --until, and warn of them unless the result reports them as a failure."""
+        request = self._request
+        if not request.counts_late_records:
+            return []
+        source = self._clusters.source
+        late = late_records.find(source, cuts, request.bounds, selected=request.filter, rate=request.rate)
+        if late and (request.dry_run or not late_records.is_failure(late)):
+            self._risks.warn(late_records.describe(late, late_records.COPY_ADVICE))
+        return late
 
     def _check_open_transactions(self) -> None:
         """Report the records that open transactions hide. After a cutover, no later run would copy them."""

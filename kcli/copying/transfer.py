@@ -16,6 +16,7 @@ from kcli.copying.retention import RetentionCheck
 from kcli.copying.risks import Risks
 from kcli.errors import ClusterChanged, ConfigurationError, Failure, Unreachable
 from kcli.printing import print_message
+from kcli.records.ranges import late_records
 from kcli.records.ranges.identity import Replaced
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.progress import ReadProgressBar
@@ -85,6 +86,8 @@ class Transfer:
             self._risks.warn(render.copies_deleted(deleted_copies))
         elif deleted_copies:
             errors.append(render.copies_deleted(deleted_copies))
+        if late_records.is_failure(copy_plan.late):
+            errors.append(late_records.describe(copy_plan.late, late_records.COPY_ADVICE))
         for problem in request.filter_problems():
             self._risks.warn(problem)
         if not (last.totals.records or last.round or last.left) and (notes := request.binary_notes()):

@@ -12,6 +12,7 @@ from kcli.errors import Failure, few_of
 from kcli.printing import print_message
 from kcli.records.plan.dead_letter_headers import HeaderReader
 from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
+from kcli.records.plan.time_filter import TimeFilter
 from kcli.records.ranges.offset_range import Bounds, OffsetRange, ReadProgress, total
 from kcli.records.ranges.options import confirm_size
 from kcli.records.ranges.progress import ReadProgressBar
@@ -26,6 +27,7 @@ class Selection(NamedTuple):
     positions    the partitions and offsets to select; empty selects all
     is_filtered  whether an option excludes records of the topic
     search       the run of `records`, which knows what it could not decode
+    read_to_end  whether to look for late records in the whole topic, or nowhere; None: in a look-ahead
     """
 
     topic: str
@@ -36,6 +38,7 @@ class Selection(NamedTuple):
     headers: HeaderReader
     is_filtered: bool
     search: Search | None = None
+    read_to_end: bool | None = None
 
 
 class DeadLetterTopic:
@@ -51,7 +54,11 @@ class DeadLetterTopic:
         self._selection = selection
         self._bar = bar
         partitions = source.partitions([selection.topic])
-        self._ranges: Sequence[OffsetRange] = source.resolve(partitions, selection.bounds)
+        cuts = source.cuts(partitions, selection.bounds, is_search=True)
+        look_ahead = source.look_ahead(cuts, selection.bounds, read_to_end=selection.read_to_end)
+        look_ahead.finish()
+        self._ranges: Sequence[OffsetRange] = look_ahead.ranges()
+        self._has_noted_times = False
         if selection.positions:
             self._ranges = _ranges_of(selection.positions, self._ranges)
         self._topic_id = source.topic_id(selection.topic)
@@ -59,7 +66,7 @@ class DeadLetterTopic:
         self.undecided: UndecidedRecord | None = None
         self._undecided_position: Position | None = None
         self.unreadable: dict[OffsetRange, str] = {}
-        for line in source.open_transactions(partitions):
+        for line in (*look_ahead.unread_notes(), *source.open_transactions(partitions)):
             print_message(line)
         if not selection.positions:
             confirm_size(total(source.estimate(self._ranges).values()), yes=yes)
@@ -77,6 +84,8 @@ class DeadLetterTopic:
         count = 0
         size = 0
         has_chosen = False
+        bounds = self._selection.bounds
+        times = TimeFilter(bounds.since_ms, bounds.until_ms) if bounds.has_time else None
         for part in self._ranges:
             for batch in self._source.read([part]):
                 records = self._records(batch)
@@ -92,7 +101,7 @@ class DeadLetterTopic:
                         self.undecided = undecided
                         self._undecided_position = dead_letter.position
                         return
-                    if is_selected:
+                    if is_selected and (times is None or times.selects(record.timestamp)):
                         has_chosen = True
                         yield dead_letter
                 count = count + len(records)
@@ -100,6 +109,11 @@ class DeadLetterTopic:
                 self._bar.update(partial(ReadProgress, offsets_before + batch.end - part.start, offsets, count, size))
             offsets_before += part.length
         self.unmatched = 0 if has_chosen else count
+        if times and not self._has_noted_times:
+            self._has_noted_times = True
+            self._bar.clear()
+            for line in times.notes():
+                print_message(line)
 
     def _is_selected(self, dead_letter: DeadLetter) -> bool:
         """Return whether a dead-letter record passes the filters.

@@ -30,6 +30,8 @@ class SelectionOptions(NamedTuple):
     header: tuple[str, ...]
     since: str | None
     until: str | None
+    read_to_end: bool
+    no_read_to_end: bool
     origin_header: str | None
     reason_header: str | None
 
@@ -57,4 +59,5 @@ def select_records(typed: SelectionOptions, decoder: RecordDecoder, *, changes: 
         headers=HeaderReader(typed.origin_header, typed.reason_header),
         is_filtered=typed.is_filtered,
         search=search,
+        read_to_end=range_options.parse_read_to_end(read_to_end=typed.read_to_end, no_read_to_end=typed.no_read_to_end),
     )

@@ -35,8 +35,9 @@ class SqlRequest(NamedTuple):
 
 
 def run_sql(connection: Connection, query: str | None, output: str, request: SqlRequest) -> int:
-    if request.read_to_end and request.no_read_to_end:
-        raise UsageError("--read-to-end cannot be combined with --no-read-to-end.")
+    read_to_end = range_options.parse_read_to_end(
+        read_to_end=request.read_to_end, no_read_to_end=request.no_read_to_end
+    )
     if not all(map(importlib.util.find_spec, LIBRARIES)):
         raise libraries.missing_libraries("kcli sql", LIBRARIES)
     _import_libraries()
@@ -47,7 +48,7 @@ def run_sql(connection: Connection, query: str | None, output: str, request: Sql
 
     read_options = ReadOptions(
         committed=request.isolation_level == "read_committed",
-        read_to_end=False if request.no_read_to_end else request.read_to_end or None,
+        read_to_end=read_to_end,
         max_bytes=range_options.parse_bytes("--max-size", request.max_size),
         rate=range_options.parse_bytes("--limit-rate", request.limit_rate),
         yes=request.yes,

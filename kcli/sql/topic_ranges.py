@@ -14,11 +14,10 @@ from kcli.client.admin import Admin
 from kcli.client.model import ConfigResource, TopicPartition
 from kcli.client.pipeline.decoding import begins_with_append_time
 from kcli.errors import BrokerError
-from kcli.records.ranges.offset_range import OffsetRange
+from kcli.records.ranges.offset_range import LATE_MS, OffsetRange
 from kcli.records.ranges.source import RangeSource
 from kcli.sql.conditions import LARGEST, Condition, Window, window_in
 
-LATE_MS = 60_000
 TIMESTAMP_TYPE = "message.timestamp.type"
 
 
@@ -43,11 +42,13 @@ def find_ranges(
         for partition in source.partitions(topics)
         if (window := window_in(topics[partition.topic], partition.partition))
     }
-    ranges = [_within(log, windows[log.topic_partition]) for log in source.resolve(list(windows))]
+    logs = source.resolve(list(windows))
+    log_ends = {log.topic_partition: log.end for log in logs}
+    ranges = [_within(log, windows[log.topic_partition]) for log in logs]
     start_times = {
         partition: window.timestamp.first for partition, window in windows.items() if window.timestamp.first > 0
     }
-    starts = source.offsets(start_times)
+    starts = source.offsets(start_times, committed=False, ends=log_ends)
     ranges = [_from(offset_range, starts.get(offset_range.topic_partition, 0)) for offset_range in ranges]
     ranges = [offset_range for offset_range in ranges if offset_range.length > 0]
     early_ends = {} if read_to_end else _early_ends(source, ranges, windows)
@@ -76,7 +77,7 @@ def _early_ends(
         for part in ranges
         if (last := windows[part.topic_partition].timestamp.last) < LARGEST
     }
-    ends = source.offsets(stop_times)
+    ends = source.offsets(stop_times, committed=False, ends={part.topic_partition: part.end for part in ranges})
     rests = (_from(part, ends.get(part.topic_partition, -1)) for part in ranges)
     return {rest.topic_partition: rest.start for rest in rests if rest.length > 0}
 

@@ -65,6 +65,7 @@ _selection_options = options.together(
 )
 _run_options = options.together(
     range_options.until,
+    range_options.no_read_to_end,
     range_options.until_offset,
     click.option(
         "--max-size",
@@ -95,6 +96,7 @@ def _with_request(body: Body) -> Body:
         from_proxy: str | None,
         from_connect_to: tuple[str, ...],
         until: str | None,
+        no_read_to_end: bool,
         until_offset: int | None,
         max_size: str | None,
         limit_rate: str | None,
@@ -121,6 +123,7 @@ def _with_request(body: Body) -> Body:
             rate=range_options.parse_bytes("--limit-rate", limit_rate),
             isolation_level=isolation_level,
             schemas=schemas,
+            counts_late_records=not no_read_to_end,
             yes=yes,
         )
         return body(clone_request=None if request == Request(yes=yes) else request, **others)

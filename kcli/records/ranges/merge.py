@@ -1,6 +1,6 @@
-"""Merges the matching records of partitions by time, forwards or backwards, and decides what to read next. Pure.
+"""Merges the matching records of partitions by time, the oldest first, and decides what to read next. Pure.
 
-Each partition is read piece by piece from one end. A match is released once no partition can still have an earlier
+Each partition is read piece by piece from its start. A match is released once no partition can still have an earlier
 match, assuming that timestamps ascend within each partition.
 """
 
@@ -15,6 +15,11 @@ from kcli.records.ranges.offset_range import OffsetRange
 GROWTH = 4  # the factor by which a partition's pieces grow
 ROUND_BYTES = 32 << 20  # the total size of the pieces that are read together
 MIN_PIECE_BYTES = 1 << 20
+
+
+def piece_bytes(partitions: int) -> int:
+    """Return the largest size of a piece, if this many partitions are searched."""
+    return max(MIN_PIECE_BYTES, ROUND_BYTES // partitions)
 
 
 class Match[Item](NamedTuple):
@@ -43,20 +48,14 @@ class Merge[Item]:
     `limit` is the number of matching records needed, and sizes the first offset ranges to read.
     """
 
-    def __init__(self, ranges: Sequence[OffsetRange], limit: int, *, backwards: bool) -> None:
+    def __init__(self, ranges: Sequence[OffsetRange], limit: int) -> None:
         step = max(1, 2 * limit // max(1, len(ranges)))
         self._partitions = {part.partition: _Partition[Item](part, step) for part in ranges}
-        self._backwards = backwards
 
     def next_pieces(self) -> list[OffsetRange]:
         """Return the offset ranges that must be read before the next match in time order is known."""
         first = self._first_with_match()
         blocking = self._blocking(first.matches[0].time_ms if first else None)
-        if self._backwards:
-            return [
-                partition.unread._replace(start=max(partition.unread.start, partition.unread.end - partition.step))
-                for partition in blocking
-            ]
         return [
             partition.unread._replace(end=min(partition.unread.end, partition.unread.start + partition.step))
             for partition in blocking
@@ -65,18 +64,17 @@ class Merge[Item]:
     def add(self, piece: OffsetRange, matches: Iterable[Match[Item]], reached_ms: int | None, size: int) -> None:
         """Add the matching records found in the offset range `piece`, and mark that range as searched.
 
-        `piece` is a range from `next_pieces`, or its first part in search direction.
+        `piece` is a range from `next_pieces`, or its first part.
 
         matches     in offset order
         reached_ms  the timestamp that the search reached; None if the piece has no records
         size        the piece's size in bytes, which limits the next piece
         """
         partition = self._partitions[piece.partition]
-        unread = partition.unread
-        partition.unread = unread._replace(end=piece.start) if self._backwards else unread._replace(start=piece.end)
-        partition.matches.extend(reversed([*matches]) if self._backwards else matches)
+        partition.unread = partition.unread._replace(start=piece.end)
+        partition.matches.extend(matches)
         partition.reached_ms = partition.reached_ms if reached_ms is None else reached_ms
-        allowed_bytes = max(MIN_PIECE_BYTES, ROUND_BYTES // len(self._partitions))
+        allowed_bytes = piece_bytes(len(self._partitions))
         partition.step = max(1, min(GROWTH * partition.step, piece.length * allowed_bytes // max(1, size)))
 
     def take(self, count: int) -> list[Item]:
@@ -85,9 +83,7 @@ class Merge[Item]:
         partitions = [*self._partitions.values()]
         # The first match of each partition. With equal times, the earlier partition comes first.
         heads = [
-            (self._rank(partition.matches[0].time_ms), index)
-            for index, partition in enumerate(partitions)
-            if partition.matches
+            (partition.matches[0].time_ms, index) for index, partition in enumerate(partitions) if partition.matches
         ]
         heapq.heapify(heads)
         horizon = min(map(self._horizon, partitions), default=math.inf)
@@ -96,7 +92,7 @@ class Merge[Item]:
             matches = partitions[index].matches
             items.append(matches.popleft().item)
             if matches:
-                heapq.heappush(heads, (self._rank(matches[0].time_ms), index))
+                heapq.heappush(heads, (matches[0].time_ms, index))
             else:
                 horizon = min(horizon, self._horizon(partitions[index]))
         return items
@@ -117,31 +113,27 @@ class Merge[Item]:
             if partition.matches or partition.unread.length > 0
         ]
         known = [time for time in times if time is not None]
-        return min(known, key=self._rank) if known and len(known) == len(times) else None
+        return min(known) if known and len(known) == len(times) else None
 
     def _remaining(self, partition: _Partition[Item]) -> OffsetRange:
         if not partition.matches:
             return partition.unread
-        offset = partition.matches[0].offset
-        return partition.unread._replace(end=offset + 1) if self._backwards else partition.unread._replace(start=offset)
-
-    def _rank(self, time_ms: int) -> int:
-        return -time_ms if self._backwards else time_ms
+        return partition.unread._replace(start=partition.matches[0].offset)
 
     def _first_with_match(self) -> _Partition[Item] | None:
         candidates = (partition for partition in self._partitions.values() if partition.matches)
-        return min(candidates, key=lambda partition: self._rank(partition.matches[0].time_ms), default=None)
+        return min(candidates, key=lambda partition: partition.matches[0].time_ms, default=None)
 
     def _blocking(self, time_ms: int | None) -> list[_Partition[Item]]:
         """Return the partitions that must be read further before a match at `time_ms` can be returned in time order.
 
         With None, return every partition that has unread offsets and no buffered match.
         """
-        rank = math.inf if time_ms is None else self._rank(time_ms)
-        return [partition for partition in self._partitions.values() if self._horizon(partition) < rank]
+        limit_ms = math.inf if time_ms is None else time_ms
+        return [partition for partition in self._partitions.values() if self._horizon(partition) < limit_ms]
 
     def _horizon(self, partition: _Partition[Item]) -> float:
-        """Return the rank beyond which no match can be returned until this partition has been read further."""
+        """Return the time beyond which no match can be returned until this partition has been read further."""
         if partition.matches or partition.unread.length <= 0:
             return math.inf
-        return -math.inf if partition.reached_ms is None else self._rank(partition.reached_ms)
+        return -math.inf if partition.reached_ms is None else partition.reached_ms

@@ -6,6 +6,9 @@ from typing import NamedTuple
 from kcli.client.model import TopicPartition
 from kcli.text.units import count_of, format_size
 
+END_OF_TIME_MS = (1 << 63) - 1  # no record is newer
+LATE_MS = 60_000  # a record is late if it follows one that is newer by more than this
+
 
 class Bounds(NamedTuple):
     """The limits on which records to read, applied to every partition. None means no limit.
@@ -22,6 +25,10 @@ class Bounds(NamedTuple):
     last: int | None = None
     from_offset: int | None = None
     until_offset: int | None = None
+
+    @property
+    def has_time(self) -> bool:
+        return self.since_ms is not None or self.until_ms is not None
 
 
 EVERYTHING = Bounds()
@@ -48,6 +55,33 @@ class OffsetRange(NamedTuple):
         return f"{self.topic}-{self.partition} from offset {self.start} to {self.end - 1}"
 
 
+class Cut(NamedTuple):
+    """The range that bounds select in a partition, and the `rest` of the log that only their --until leaves out."""
+
+    offsets: OffsetRange
+    rest: OffsetRange
+
+
+class LateRecords(NamedTuple):
+    """The records of a time range behind the cut of one partition.
+
+    cut_offset      the offset of the record before which the range ends
+    is_lower_bound  whether the end of the log has not been read
+    is_majority     whether they outnumber the records that the range delivers
+    """
+
+    topic_partition: TopicPartition
+    cut_offset: int
+    records: int
+    is_lower_bound: bool
+    is_majority: bool
+
+    def data(self) -> dict[str, object]:
+        """Return the entry for the `lateRecords` of a command's JSON."""
+        topic, partition = self.topic_partition
+        return {"topic": topic, "partition": partition, "cutOffset": self.cut_offset, "records": self.records}
+
+
 class Estimate(NamedTuple):
     """The estimated size of offset ranges.
 
@@ -69,6 +103,17 @@ class ReadProgress(NamedTuple):
     offsets: int
     records: int
     bytes: int
+
+
+def merged(ranges: Iterable[OffsetRange]) -> tuple[OffsetRange, ...]:
+    """Sort ranges that do not overlap, join the adjacent ones, and drop the empty ones."""
+    result = list[OffsetRange]()
+    for part in sorted(ranges):
+        if result and (result[-1].topic_partition, result[-1].end) == (part.topic_partition, part.start):
+            result[-1] = result[-1]._replace(end=part.end)
+        elif part.length:
+            result.append(part)
+    return tuple(result)
 
 
 def total(estimates: Iterable[Estimate]) -> Estimate:

@@ -7,14 +7,14 @@ import click
 from kcli.clock import wall_clock_ms
 from kcli.command_line import cluster_names, confirmation, options
 from kcli.command_line.option_types import PAST_TIME, RATE_TEXT, TIME
-from kcli.errors import ConfigurationError
+from kcli.errors import ConfigurationError, UsageError
 from kcli.printing import print_message
-from kcli.records.ranges.offset_range import Bounds, Estimate, describe_size
+from kcli.records.ranges.offset_range import END_OF_TIME_MS, Bounds, Estimate, describe_size
 from kcli.text import parse_timestamps as timestamps
 from kcli.text.quantities import parse_rate
 
 LARGE_BYTES = 1_000_000_000  # a user at a terminal must confirm a larger read
-SINCE_WORDS = {"earliest": None, "latest": (1 << 63) - 1}  # no record is newer than the maximum timestamp
+SINCE_WORDS = {"earliest": None, "latest": END_OF_TIME_MS}
 
 since = click.option(
     "--since", type=PAST_TIME, help=f"Start at the first record at or after this time: {timestamps.EXAMPLES}."
@@ -46,6 +46,12 @@ filters = options.together(
         multiple=True,
         help="Only records with this header; repeatable. Write binary data as a terminal shows it: 'id=\\x00\\x12g'.",
     ),
+)
+no_read_to_end = click.option(
+    "--no-read-to-end", is_flag=True, help="Do not look for late records after --until, and never fail because of them."
+)
+read_to_end = click.option(
+    "--read-to-end", is_flag=True, help="Select records by their timestamps, and look for them in the whole log."
 )
 limit_rate = click.option(
     "--limit-rate", type=RATE_TEXT, help="Limit throughput to this many bytes per second, such as 20MB."
@@ -84,6 +90,13 @@ def parse_bounds(
         advice = f"--until-offset is exclusive: for one record, use {start + 1}."
         raise ConfigurationError(f"--from-offset {start} is not before --until-offset {end}", advice)
     return Bounds(since_ms, until_ms, last, start, end)
+
+
+def parse_read_to_end(*, read_to_end: bool, no_read_to_end: bool) -> bool | None:
+    """Return the choice of these two options; None if there is none. Raises UsageError."""
+    if read_to_end and no_read_to_end:
+        raise UsageError("--read-to-end cannot be combined with --no-read-to-end.")
+    return False if no_read_to_end else read_to_end or None
 
 
 def note_case_sensitive_filters(

@@ -20,6 +20,7 @@ from types import TracebackType
 from typing import Any, Self
 from uuid import UUID
 
+from kcli.client.model.offsets import LogPosition
 from kcli_protocol import api
 from kcli_protocol.messages.api_versions import ApiVersion, ApiVersionsRequest, ApiVersionsResponse
 from kcli_protocol.messages.create_topics import CreatableTopicResult, CreateTopicsRequest, CreateTopicsResponse
@@ -56,6 +57,7 @@ from kcli_protocol.records import body
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 from tests.support.fake_brokers.partition_log import PartitionLog
 from tests.support.fake_brokers.scripted import HANG_UP, KEYS, SILENCE, ScriptedBroker
+from tests.support.fake_brokers.segmented_log import SegmentedLog
 
 DROP, LOSE, MOVE, FORGET, STALL = "drop", "lose", "move", "forget", "stall"
 OUT_OF_RANGE, UNKNOWN_TOPIC, NOT_LEADER, MESSAGE_TOO_LARGE, INVALID_TOPIC = 1, 3, 6, 10, 17
@@ -143,6 +145,11 @@ class LogCluster:
         self.ids[name] = UUID(int=len(self.ids) + 1)
         for index in range(partitions):
             self.add_partition(name, index)
+
+    def set_log(self, tp: tuple[str, int], log: SegmentedLog) -> None:
+        """Give a partition a log that answers lookups by time as Apache Kafka does."""
+        self.logs[tp] = log
+        self.log_start[tp] = log.start
 
     def add_partition(self, name: str, index: int) -> None:
         self.logs[name, index], self.leaders[name, index] = PartitionLog(), 0
@@ -284,10 +291,10 @@ class LogCluster:
                 if self.leaders.get(tp) != node:
                     results.append(ListOffsetsPartitionResponse(partition.partition_index, NOT_LEADER))
                     continue
-                offset = self._offset_for_timestamp(tp, partition.timestamp)
+                offset, time_ms, _ = self._look_up(tp, partition.timestamp)
                 if request.isolation_level and partition.timestamp == LATEST:
                     offset = self.stable.get(tp, offset)
-                results.append(ListOffsetsPartitionResponse(partition.partition_index, 0, -1, offset))
+                results.append(ListOffsetsPartitionResponse(partition.partition_index, 0, time_ms, offset))
             topics.append(ListOffsetsTopicResponse(topic.name, tuple(results)))
         return ListOffsetsResponse(topics=tuple(topics))
 
@@ -304,6 +311,12 @@ class LogCluster:
             ]
             topics.append(OffsetForLeaderTopicResult(topic.topic, results))
         return OffsetForLeaderEpochResponse(topics=topics)
+
+    def _look_up(self, tp: tuple[str, int], timestamp: int) -> LogPosition:
+        log = self.logs[tp]
+        if isinstance(log, SegmentedLog):
+            return log.list_offset(timestamp)
+        return LogPosition(self._offset_for_timestamp(tp, timestamp))
 
     def _offset_for_timestamp(self, tp: tuple[str, int], timestamp: int) -> int:
         log = self.logs[tp]

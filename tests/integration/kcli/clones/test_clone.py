@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import click
 import pytest
+from confluent_kafka import Producer
 
 from kcli import cli
 from kcli.client.connection import Connection, properties
@@ -17,6 +18,7 @@ from kcli.client.connection.properties import parse_addresses
 from kcli.client.model import ConfigResource, NewTopic, TopicPartition
 from kcli.client.model.groups import CommittedOffset
 from kcli.client.model.results import require
+from kcli.clock import wall_clock_ms
 from kcli.clones.plan import Origin, Request
 from kcli.cluster import guard, membership, node_configs
 from kcli.cluster import nodes as local
@@ -182,6 +184,24 @@ def test_pull_into_a_partition_with_locally_produced_records_requires_discard_lo
     discarded = kcli("pull", "--discard-local", "--output", "json")
     assert discarded.data["clone"]["partitions"][0]["copiedRecords"] == 5
     assert discarded.logs == {(topic, 0): (6, 15)}
+
+
+@pytest.mark.long
+def test_a_pull_by_time_keeps_its_cut_and_fails_if_most_records_are_late(
+    kcli: Kcli, cluster: LocalCluster, source: Broker, topic: str
+) -> None:
+    stopped_clone(cluster, source, topic)
+    until_ms = wall_clock_ms()
+    producer = Producer({"bootstrap.servers": source.bootstrap, "enable.idempotence": True})
+    for timestamp in (until_ms + 600_000, *[until_ms - 1] * 11):
+        producer.produce(topic, b"", timestamp=timestamp)
+    assert producer.flush(60) == 0
+
+    result = kcli("pull", "--until", str(until_ms), "--output", "json")
+
+    assert (result.code, result.logs) == (1, {(topic, 0): (0, 10)})
+    assert result.data["clone"]["lateRecords"] == [{"topic": topic, "partition": 0, "cutOffset": 10, "records": 11}]
+    assert kcli("pull", "--until", str(until_ms), "--no-read-to-end").code == 0
 
 
 @pytest.mark.long

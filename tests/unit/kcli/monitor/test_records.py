@@ -15,6 +15,7 @@ from kcli.monitor.records.search import LIVE_RECORDS_PER_S, RecordSearch
 from kcli.monitor.records.selection import PAGE_SIZE, Selection, selection_of
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.readers import QUICK, batch
+from tests.support.fake_brokers.segmented_log import LAST_MS, STEP_MS, random_log
 from tests.support.thorough import seeds
 
 
@@ -65,6 +66,31 @@ def test_paginated_record_search_returns_every_match_once_in_timestamp_order(
             assert {value for value in expected if int(value.split()[0]) in covered} <= {*shown}
     assert shown == (expected[::-1] if order == "newest" else expected)
     assert (progress["searched"], progress["total"]) == (count, count)
+
+
+@pytest.mark.parametrize("seed", seeds(6, thorough=200))
+@pytest.mark.parametrize("order", ["newest", "oldest"])
+def test_the_pages_of_a_time_range_have_each_of_its_records_once(cluster, seed, order):
+    rng = random.Random(seed)
+    for partition in cluster.logs:
+        log = random_log(rng)
+        for _ in range(20):
+            log.append([rng.randrange(LAST_MS) for _ in range(3)])
+        cluster.set_log(partition, log)
+    times = range(5 * STEP_MS, 55 * STEP_MS)
+    selection = Selection("t", order, since="1970-01-01T00:05Z", until="1970-01-01T00:55Z")
+    shown, progress = [], {"cursor": ""}
+    while not shown or progress["cursor"]:
+        records, progress = page(search(cluster, selection), progress["cursor"])
+        shown += [(record["partition"], int(record["offset"])) for record in records]
+    timestamps = {
+        (partition, record.offset): record.timestamp
+        for (_, partition), log in cluster.logs.items()
+        for record in log.records()
+    }
+    assert sorted(shown) == [place for place, time_ms in timestamps.items() if time_ms in times]
+    if order == "newest":
+        assert [timestamps[place] for place in shown] == sorted(map(timestamps.get, shown), reverse=True)
 
 
 def test_stopped_search_can_resume_from_the_cursor_of_any_event(cluster: LogCluster) -> None:

@@ -116,13 +116,13 @@ def test_the_newest_matches_of_all_partitions_are_printed_in_the_order_of_their_
     assert kcli("consume two --newest 2")[0] == b"298\n299\n"
 
 
-def test_newest_option_reads_only_the_end_of_a_long_partition(kcli):
-    for first_ms in range(1000, 11_000, 1000):
-        fill(kcli.cluster, *numbers(100), first_ms=first_ms)
+def test_newest_option_reads_only_a_look_ahead_of_a_long_partition(kcli):
+    for first_ms in range(1000, 41_000, 1000):
+        fill(kcli.cluster, (None, b"x" * 100_000), (None, b"97"), first_ms=first_ms)
     out, err, code = kcli.consume("--grep 97 --newest 1")
     assert (out, code) == (b"97\n", 0)
     assert re.fullmatch(
-        r"Searched 10 records .*: 1 record matches. Older records were not searched.", err.splitlines()[-1]
+        r"Searched 1\d records .*: 1 record matches. Older records were not searched.", err.splitlines()[-1]
     )
 
 

@@ -71,7 +71,7 @@ def read_last_records(consumer, partitions):
     read_range = ReadRange(StartOffset(last=1), until_end=True)
     read_range.starts(consumer.fetcher, partitions)
     while not read_range.is_complete(consumer.fetcher) or read_range.pending:
-        read_range.look_up(consumer.fetcher, consumer.network.now_ms(), consumer.network.notice)
+        read_range.look_up(consumer.fetcher, consumer.network.now_ms(), consumer.network.notice, repairs=None)
         for chunk in consumer.fetcher.poll_chunks(100)[0]:
             read_range.limit(chunk)
 
@@ -97,11 +97,11 @@ def test_a_response_causes_no_visits_to_the_partitions_of_other_brokers(read):
 
 def test_merging_visits_each_partition_a_few_times():
     ranges = [OffsetRange("t", partition, 0, 1) for partition in range(300)]
-    merge = Merge(ranges, 300, backwards=True)
+    merge = Merge(ranges, 300)
     for piece in merge.next_pieces():
         merge.add(piece, [Match(0, piece.partition // 2, piece.partition)], piece.partition // 2, 100)
     with counted_calls() as calls:
-        assert merge.take(300)[:4] == [298, 299, 296, 297]
+        assert merge.take(300)[:4] == [0, 1, 2, 3]
     assert calls.total() <= 10 * 300
 
 

@@ -134,10 +134,10 @@ def test_other_partitions_follow_as_soon_as_that_of_the_key_is_read_or_overdue(h
             fetcher = consumer.fetcher
             read_range = ReadRange(StartOffset(at_least=0), until_end=True, key=b"ann")
             read_range.starts(fetcher, [FIRST, SECOND])
-            read_range.look_up(fetcher, now_ms=0, notice=pytest.fail)
+            read_range.look_up(fetcher, now_ms=0, notice=pytest.fail, repairs=None)
 
             def poll():
-                read_range.look_up(fetcher, now_ms=wait_ms, notice=pytest.fail)
+                read_range.look_up(fetcher, now_ms=wait_ms, notice=pytest.fail, repairs=None)
                 return fetcher.poll_chunks(10)[0]
 
             (chunk,) = until(poll, SECONDS, "the other partition")
