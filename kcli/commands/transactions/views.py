@@ -4,8 +4,8 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from kcli.client.model.transactions import Transaction, TransactionListing
-from kcli.errors import few_of
 from kcli.groups.plan.groups import by_topic
+from kcli.groups.render.group_list import topics_cell
 from kcli.report import printable
 from kcli.text.columns import DURATION, ID, NAME, NAMES, UNKNOWN, Column, Value
 from kcli.text.fitting import draw
@@ -18,7 +18,6 @@ from kcli.text.units import format_config_duration, format_duration
 CLOSED_STATES = ("Empty", "CompleteCommit", "CompleteAbort", "Dead")
 # The read of the columns about an open transaction.
 DETAILS = "details"
-MAX_TOPICS = 3  # in a cell on a terminal
 
 
 class TransactionRow(NamedTuple):
@@ -51,8 +50,7 @@ def _open_cell(row: TransactionRow) -> str | None:
 
 
 def _topics_cell(row: TransactionRow) -> str | None:
-    topics = by_topic(row.described.partitions if row.described else ())
-    return few_of(topics, most=MAX_TOPICS) if topics and is_on_terminal() else None
+    return topics_cell([*by_topic(row.described.partitions)]) if row.described else None
 
 
 TRANSACTIONS = Listing[TransactionRow](

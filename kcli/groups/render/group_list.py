@@ -41,6 +41,7 @@ def lag_value(partitions: Sequence[PartitionRow] | None) -> Value:
 
 
 def topics_cell(topics: Sequence[str] | None) -> str | None:
+    """On a terminal, name only the first topics, so that one row cannot fill the screen."""
     return few_of(topics, most=MAX_TOPICS) if topics and is_on_terminal() else None
 
 
