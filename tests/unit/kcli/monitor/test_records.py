@@ -147,6 +147,7 @@ def test_live_search_names_the_partition_that_has_no_leader(cluster: LogCluster)
     ("fields", "line"),
     [
         ({}, "--offset=-50 --until latest"),
+        ({"since": "-1h"}, "--since=-1h --until latest --read-to-end"),
         ({"text": "-a", "since": "-1h"}, "--since=-1h --until latest --grep=-a --ignore-case"),
         ({"key": "k", "committed": "yes"}, "--from-beginning --until latest --key k --isolation-level read_committed"),
         ({"order": "live", "partition": "1", "header": "a=b"}, "--partition 1 --grep a --grep b --ignore-case"),
