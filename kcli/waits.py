@@ -54,6 +54,7 @@ class _WaitingLine:
         self._start_times_s: dict[Wait, float] = {}  # from the outermost wait to the innermost
         self._shown: Wait | None = None
         self._has_thread = False
+        self.is_hidden = False
 
     def add(self, wait: Wait) -> None:
         with self._condition:
@@ -77,7 +78,8 @@ class _WaitingLine:
     def _refresh(self) -> None:
         with self._condition:
             while self._start_times_s:
-                self._show_innermost_wait()
+                if not self.is_hidden:
+                    self._show_innermost_wait()
                 self._condition.wait(REFRESH_S)
             self._has_thread = False
 
@@ -90,3 +92,8 @@ class _WaitingLine:
 
 
 _line = _WaitingLine()
+
+
+def hide_status_line(is_hidden: bool) -> None:
+    """The line would overwrite the prompt of another program."""
+    _line.is_hidden = is_hidden

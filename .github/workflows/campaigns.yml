@@ -34,7 +34,7 @@ jobs:
           - differential
           - kafka-releases degraded-kafka
           - calibration bench paced-producer
-          - hosts containers
+          - hosts containers kubernetes
     steps:
       # The updates from earlier releases check out their commits.
       - uses: actions/checkout@v5
@@ -54,6 +54,8 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: "26"
+      - if: contains(matrix.parts, 'kubernetes')
+        uses: mamba-org/setup-micromamba@v2
       # Ubuntu forbids user namespaces. Without them, the commands of the manual would be skipped.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       # The runner has Maven, Chrome, PowerShell, pipx and sshd. Some tests run kcli as another user.

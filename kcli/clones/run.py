@@ -71,7 +71,7 @@ def copy_from_source(cluster: LocalCluster, request: Request) -> Outcome:
             cluster.set_nodes_to_restart(cluster.nodes_to_run())
             nodes.stop_nodes(running)
         local = stack.enter_context(open_stopped_cluster(cluster))
-        source = _Source(clone.origin.context or connection.named, admin, ranges, schemas)
+        source = _Source(clone.origin.context or connection.description, admin, ranges, schemas)
         comparison = Comparison(local, clone, selection, request, print_message)
         # The schemas of a topic that was deleted locally stay away: after a reset, their ids may mean other schemas.
         if schemas is not None and (dropped := clone.topics.keys() - comparison.topics.keys()):

@@ -25,7 +25,7 @@ from kcli.command_line.declaration import declared
 from kcli.command_line.kafka_scripts import is_script_call  # noqa: TID251
 from kcli.command_line.option_types import ADDRESSES, FILE, PAIRS, Duration
 from kcli.command_line.suggestions import address_options, cluster_options, store_cluster_options
-from kcli.errors import ConfigurationError, Failure
+from kcli.errors import ConfigurationError, Failure, hide_provided_values
 from kcli.printing import print_message
 
 Body = Callable[..., Any]
@@ -241,7 +241,7 @@ def connect_to(
     if context is not None:
         is_typed = bootstrap is not None or context_name is not None
         store_cluster_options(target.options(*typed, controllers=controllers), is_typed=is_typed)
-        cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named))
+        cluster_names.remember(cluster_names.cluster_name(cluster_options(), connection.named, connection.route))
         connection = protection.use_connection(with_wait(connection))
     if request_trace.tracer is not None:
         request_trace.tracer.cluster = address_options(connection, controllers=controllers)
@@ -290,7 +290,9 @@ def check_configs(configs: Mapping[str, str], *, has_address: bool) -> None:
     if unknown[MAX_SHOWN_CONFIGS:]:
         print_message(f"Ignoring {len(unknown) - MAX_SHOWN_CONFIGS} more unknown configs")
     if reporters := known_configs.unloadable_reporters(configs):
-        print_message(f"Ignoring metric.reporters={','.join(reporters)}: kcli cannot load Java classes")
+        print_message(
+            f"Ignoring metric.reporters={hide_provided_values(','.join(reporters))}: kcli cannot load Java classes"
+        )
 
 
 def chosen_context() -> str | None:

@@ -29,7 +29,7 @@ class NamedCluster(NamedTuple):
     @property
     def name(self) -> str:
         """The cluster's name in prompts."""
-        return cluster_names.cluster_name(self.options, self.connection.named)
+        return cluster_names.cluster_name(self.options, self.connection.named, self.connection.route)
 
     @contextmanager
     def named_in_failures(self) -> Iterator[None]:
@@ -78,7 +78,12 @@ def cluster_options(prefix: str, role: str) -> connecting.Decorator:
 
 def route_options(prefix: str, role: str) -> connecting.Decorator:
     return connecting.together(
-        click.option(f"--{prefix}-proxy", metavar="URL", help=f"The SOCKS5 proxy that leads to the {role} cluster."),
+        click.option(
+            f"--{prefix}-proxy",
+            metavar="URL",
+            shell_complete=contexts.complete_proxy,
+            help=f"Reach the {role} cluster through SOCKS5 or Kubernetes, as with --proxy.",
+        ),
         click.option(
             f"--{prefix}-connect-to",
             metavar="ADVERTISED=ACTUAL",

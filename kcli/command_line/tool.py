@@ -270,7 +270,8 @@ def _route_options() -> list[click.Option]:
             metavar="URL",
             expose_value=False,
             callback=keep_proxy,
-            help="Connect through a SOCKS5 proxy, such as ssh -D: socks5://localhost:1080.",
+            shell_complete=contexts.complete_proxy,
+            help="Connect through socks5://HOST:PORT (ssh -D) or kubernetes://CONTEXT/NAMESPACE (kubectl).",
         ),
         click.Option(
             ["--connect-to"],

@@ -40,6 +40,7 @@ BASH_SCRIPT = r"""_kcli_completion() {
             COMPREPLY+=("$value")
         fi
     done < <(env COMP_WORDS="${words[*]}" COMP_CWORD=$((${#words[@]} - 1)) _KCLI_COMPLETE=bash_complete "$1")
+    [[ $kept${COMPREPLY[0]} != *kubernetes://*/ ]] || compopt -o nospace
 }
 complete -o nosort -F _kcli_completion kcli
 """

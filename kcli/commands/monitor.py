@@ -179,7 +179,7 @@ def _monitored_clusters(connection: Connection, contexts: Sequence[str]) -> list
     from kcli.monitor.monitored_cluster import MonitoredCluster  # not needed for --help
 
     connect = options.admin_factory()
-    name = connecting.chosen_context() or connection.named
+    name = connecting.chosen_context() or (connection.description if connection.route.namespace else connection.named)
     clusters = [MonitoredCluster(name, connection, suggestions.cluster_options(), connect)]
     for context in dict.fromkeys(contexts):
         other_connection = target.connection(None, None, context=context)

@@ -54,7 +54,7 @@ KEY_ORDER_GUIDE = "docs/guides/topics.md, 'Keep the order of keys'"
 class CopyPlan(NamedTuple):
     """What a run of `kcli copy` is going to do.
 
-    target_cluster  the target cluster's address; None if it is the source cluster
+    target_cluster  the target cluster's address and proxy; None if it is the source cluster
     is_resumed      whether an interrupted copy is continued
     is_repeated     whether the same copy was completed before
     subjects        the subjects of the target registry under which schemas will be registered

@@ -246,7 +246,7 @@ class _CopyRun:
             self._retention.check_plan(route, parts, copied, source_configs, configs, unread_brokers)
         return CopyPlan(
             routes,
-            request.target.connection.named if request.target.label else None,
+            request.target.connection.description if request.target.label else None,
             new_topics,
             ranges,
             total(sizes.values()),

@@ -102,14 +102,16 @@ class SchemaPlan:
         request = self._request
         if self._registry is None:
             message = (
-                f"--schemas: no schema registry is configured for the cluster at {request.source.connection.named}"
+                "--schemas: no schema registry is configured for the cluster at "
+                f"{request.source.connection.description}"
             )
             raise ConfigurationError(message, discovery.HOW_TO_NAME_ONE)
         with request.target.named_in_failures():
             target = discovery.find_registry(request.target.connection)
         if target is None:
             message = (
-                f"--schemas: no schema registry is configured for the cluster at {request.target.connection.named}"
+                "--schemas: no schema registry is configured for the cluster at "
+                f"{request.target.connection.description}"
             )
             raise ConfigurationError(message, render.NAME_TARGET_REGISTRY)
         schemas = self._source_schemas = SourceSchemas(self._registry, self._decoder, self._warn, rewrites=True)

@@ -53,9 +53,19 @@ def kcli_arguments(words: Sequence[str], connection: Connection, files: ExitStac
     return [sys.executable, "-P", "-m", "kcli", *words, *cluster], configs
 
 
+def pinned_variables(connection: Connection) -> dict[str, str]:
+    """The environment that keeps a kcli process from reaching another cluster than the page shows."""
+    return {PINNED: connection.pin.cluster_id} if connection.pin and connection.pin.cluster_id else {}
+
+
 def unnamed_file(text: str) -> IO[bytes]:
+    """A file that is in memory if the system allows that, since `text` may have secrets."""
     with ExitStack() as on_error:
-        file = on_error.enter_context(tempfile.TemporaryFile())
+        file: IO[bytes]
+        if hasattr(os, "memfd_create"):
+            file = on_error.enter_context(open(os.memfd_create("kcli"), "w+b"))
+        else:
+            file = on_error.enter_context(tempfile.TemporaryFile())
         file.write(text.encode())
         file.seek(0)
         on_error.pop_all()
@@ -93,8 +103,7 @@ class CommandProcess:
             words = [word.replace(SECRET_FILE, f"@/dev/fd/{secret}") for word in command.words]
             arguments, configs = kcli_arguments(words if command.secret else command.words, cluster.connection, files)
             variables = {RECEIPTS: f"/dev/fd/{receipts}", SHOWN_OPTIONS: shlex.join(cluster.cluster_options)}
-            if (pin := cluster.connection.pin) and pin.cluster_id:
-                variables[PINNED] = pin.cluster_id
+            variables |= pinned_variables(cluster.connection)
             if cluster.connection.context:
                 variables[contexts.MONITORED_CONTEXT] = cluster.connection.context
             if command.approved_context:

@@ -13,9 +13,10 @@ from contextlib import ExitStack
 from typing import IO
 
 from kcli.client.connection.registry_configs import URL
+from kcli.client.connection.routes import Route
 from kcli.errors import OUT_OF_MEMORY, Failure, UsageError
 from kcli.monitor import limited_process
-from kcli.monitor.command_process import kcli_arguments, unnamed_file
+from kcli.monitor.command_process import kcli_arguments, pinned_variables, unnamed_file
 from kcli.monitor.forms.command import Fields, text
 from kcli.monitor.json_output import Row
 from kcli.monitor.monitored_cluster import MonitoredCluster
@@ -28,6 +29,11 @@ LIMITS = ("--read-only", "--max-size", "1GB", "--memory", "256MB", "--max-temp-s
 # A query inherits only the environment variables that Python needs to start, and that authentication needs, if used.
 PYTHON_VARIABLES = re.compile(r"PYTHON(PATH|HOME)|(DY)?LD_LIBRARY_PATH")
 CREDENTIAL_VARIABLES = re.compile(r"HOME|PATH|KAFKA_OPTS|AWS_\w+|KRB5\w+|SSL_CERT_(FILE|DIR)|(?i:(https?|no)_proxy)")
+# Those of kubectl, and of the login plugins of the clouds and of identity providers.
+KUBECTL_VARIABLES = re.compile(
+    r"KUBE\w+|XDG_\w+|USER|LOGNAME|DBUS_SESSION_BUS_ADDRESS"
+    r"|(AAD|ARM|AZURE|CLOUDSDK|DIGITALOCEAN|GOOGLE|OCI|OS|PINNIPED|RANCHER|TELEPORT|VAULT)_\w+"
+)
 # Libraries would otherwise reserve memory in advance, some of it per CPU.
 SMALL_LIBRARIES = {"ARROW_DEFAULT_MEMORY_POOL": "system", "OPENBLAS_NUM_THREADS": "1", "OMP_NUM_THREADS": "2"}
 ZONE_NAME = re.compile(r"[\w/+:-]+", re.ASCII)
@@ -86,7 +92,9 @@ def _start(
             stdout=subprocess.PIPE,
             stderr=messages,
             pass_fds=[configs],
-            env=query_environment(os.environ, cluster.connection.configs) | {"TMPDIR": directory},
+            env=query_environment(os.environ, cluster.connection.configs)
+            | pinned_variables(cluster.connection)
+            | {"TMPDIR": directory},
         )
     except OSError as error:
         raise Failure(f"kcli cannot be started: {error.strerror}") from error
@@ -98,9 +106,11 @@ def _start(
 def query_environment(environment: Mapping[str, str], configs: Mapping[str, str]) -> dict[str, str]:
     """Return the environment variables for the `kcli sql` subprocess.
 
-    Authentication variables are passed on only if the client `configs` use a security protocol or a schema registry.
+    Authentication variables are passed on only if the client `configs` use a security protocol, a schema registry
+    or kubectl.
     """
-    is_secured = configs.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in configs
+    uses_kubectl = Route(configs).namespace is not None
+    is_secured = uses_kubectl or configs.get("security.protocol", "PLAINTEXT").upper() != "PLAINTEXT" or URL in configs
     # Without HOME, Python might not find what was installed with pip install --user.
     user_packages = {"PYTHONUSERBASE": site.getuserbase()} if site.ENABLE_USER_SITE else {}
     return (
@@ -109,7 +119,9 @@ def query_environment(environment: Mapping[str, str], configs: Mapping[str, str]
         | {
             name: value
             for name, value in environment.items()
-            if PYTHON_VARIABLES.fullmatch(name) or (is_secured and CREDENTIAL_VARIABLES.fullmatch(name))
+            if PYTHON_VARIABLES.fullmatch(name)
+            or (is_secured and CREDENTIAL_VARIABLES.fullmatch(name))
+            or (uses_kubectl and KUBECTL_VARIABLES.fullmatch(name))
         }
     )
 

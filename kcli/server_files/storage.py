@@ -9,7 +9,7 @@ from typing import NamedTuple
 
 from kcli.client.connection import properties
 from kcli.client.model.nodes import DirectoryMeta, FeatureLevel, FirstVoter, ScramCredential
-from kcli.errors import Failure
+from kcli.errors import Failure, hide_provided_values
 from kcli_protocol.ids import METADATA_TOPIC, DirectoryId, uuid_of, uuid_text
 from kcli_protocol.properties import parse_to_dict as parsed_text
 from kcli_protocol.records import control
@@ -83,7 +83,7 @@ def parse_node(text: str | bytes, path: str, extra: Mapping[str, str] | None = N
     try:
         config = node_config.load(text, path, extra, properties.provider_sources(), override_option="--config")
     except node_config.ConfigError as error:
-        raise Failure(str(error)) from error
+        raise Failure(hide_provided_values(str(error))) from error
     # The address of a controller is the advertised one, or else that of its listener.
     reachable = {listener.name: listener for listener in (*config.listeners, *config.advertised_listeners)}
     controllers = [reachable[name] for name in config.controller_listener_names if name in reachable]
@@ -121,7 +121,7 @@ def load_config(text: bytes, path: str, overrides: Mapping[str, str]) -> node_co
     try:
         return node_config.load(text, path, overrides, properties.provider_sources())
     except node_config.ConfigError as error:
-        raise Failure(str(error)) from error
+        raise Failure(hide_provided_values(str(error))) from error
 
 
 def read_meta(directory: str) -> DirectoryMeta | None:

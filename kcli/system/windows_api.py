@@ -1,6 +1,6 @@
 """The functions of Windows that Python does not offer. On other systems this module has only constants.
 
-Source: Microsoft's documentation of the console functions, HandlerRoutine and FILE_PIPE_LOCAL_INFORMATION.
+Source: Microsoft's documentation of the console functions, HandlerRoutine, FILE_PIPE_LOCAL_INFORMATION and job objects.
 """
 
 import sys
@@ -13,6 +13,10 @@ FILE_PIPE_LOCAL_INFORMATION = 24
 PIPE_FIELDS = 10
 PIPE_STATE_FIELD = 8
 CLOSED_PIPE_STATES = (1, 4)  # disconnected, closing
+JOB_OBJECT_EXTENDED_LIMIT_INFORMATION = 9
+JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE = 0x2000
+JOB_LIMITS_LAYOUT = "qqINNINII0q6Q4N"  # the third field is LimitFlags
+PROCESS_SET_QUOTA_AND_TERMINATE = 0x0101
 CLOSE_TIMEOUT_S = 5.0  # how long Windows lets a process run after its window was closed
 LINE_CHARACTERS = 4095 + len("\r\n")  # a console accepts a line of its reader's buffer size; this is Linux's limit
 
@@ -21,6 +25,7 @@ if sys.platform == "win32":
     import errno
     import msvcrt
     import signal
+    import struct
     import threading
     import time
     from ctypes import wintypes
@@ -73,6 +78,25 @@ if sys.platform == "win32":
     def set_ctrl_c_ignored(is_ignored: bool) -> None:
         """New child processes inherit this."""
         _kernel.SetConsoleCtrlHandler(None, is_ignored)
+
+    def put_into_job(pid: int) -> int:
+        """Return the handle of a new job, whose processes Windows kills when that is closed. Raises OSError."""
+        _kernel.CreateJobObjectW.restype = _kernel.OpenProcess.restype = wintypes.HANDLE
+        job = wintypes.HANDLE(_kernel.CreateJobObjectW(None, None))
+        process = wintypes.HANDLE(_kernel.OpenProcess(PROCESS_SET_QUOTA_AND_TERMINATE, False, pid))
+        limits = struct.pack(JOB_LIMITS_LAYOUT, 0, 0, JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE, *[0] * 16)
+        try:
+            is_limited = _kernel.SetInformationJobObject(
+                job, JOB_OBJECT_EXTENDED_LIMIT_INFORMATION, limits, len(limits)
+            )
+            if not (job.value and is_limited and _kernel.AssignProcessToJobObject(job, process)):
+                raise ctypes.WinError(ctypes.get_last_error())
+            return job.value
+        finally:
+            _kernel.CloseHandle(process)
+
+    def close_job(job: int) -> None:
+        _kernel.CloseHandle(wintypes.HANDLE(job))
 
     def _on_console_event(event: int) -> bool:
         """Windows calls this in a new thread. Returns whether the event is handled."""

@@ -18,14 +18,21 @@ from kcli_protocol import java_patterns, properties
 
 PACKAGE = "org.apache.kafka.common.config.provider."
 ALLOWED = "allowlist.pattern"  # must match the whole name of a variable
+MIN_HIDDEN_LENGTH = 4  # a shorter value, such as 1 or SSL, is more likely a word of the message than a secret
 _VARIABLE = re.compile(r"\$\{([^}:]*):(?:([^}]*?):)?([^}]*)\}")
 
 
 class ValueSources(NamedTuple):
-    """Where providers find values: environment variables, and files. `read` raises OSError."""
+    """Where providers find values: environment variables, and files. `read` raises OSError.
+
+    placeholders  gets the placeholder of each value, for `hide_values`
+    providers     by class, besides Kafka's own
+    """
 
     environment: Mapping[str, str]
     read: Callable[[str], bytes]
+    placeholders: dict[str, str] | None = None
+    providers: Mapping[str, _Look] = {}
 
 
 class BadProvider(ValueError):
@@ -44,12 +51,44 @@ def resolve_values(configs: Mapping[str, str], sources: ValueSources) -> Mapping
     names = [name.strip() for name in configs.get("config.providers", "").split(",") if name.strip()]
     if not names:
         return configs
-    providers = {name: _provider(name, configs) for name in names}
+    providers = {name: _provider(name, configs, {**_PROVIDERS, **sources.providers}) for name in names}
     return {
         name: _resolve_placeholders(name, text, providers, sources)
         for name, text in configs.items()
         if not name.startswith("config.providers")
     }
+
+
+def paths_of(class_name: str, configs: Mapping[str, str]) -> frozenset[str]:
+    """The paths in all placeholders for the providers of a class."""
+    return frozenset(
+        match[2] or ""
+        for text in configs.values()
+        for match in _VARIABLE.finditer(text)
+        if configs.get(f"config.providers.{match[1]}.class", "").strip() == class_name
+    )
+
+
+def hide_values(text: str, placeholders: Mapping[str, str]) -> str:
+    """Replace provided values in a message by their placeholders.
+
+    A message may have a value in another case, with escapes, or only one of its lines or list items.
+    """
+    spellings = {
+        spelling.strip().lower(): placeholder
+        for value, placeholder in placeholders.items()
+        for spelling in (*re.split(r"[,\r\n]", value), repr(value.strip())[1:-1], value)
+        if len(spelling.strip()) >= MIN_HIDDEN_LENGTH
+    }
+    if not spellings:
+        return text
+    # The longest comes first. Placeholders and the dotted names of configs stay as they are.
+    values = "|".join(map(re.escape, sorted(spellings, key=len, reverse=True)))
+    return re.sub(
+        rf"(?i)(?<![^\W_])(?<!\w\.)({values})(?![^\W_]|\.[a-z])|\$\{{[^}}]*\}}",
+        lambda match: spellings.get(match[1].lower(), "(hidden)") if match[1] else match[0],
+        text,
+    )
 
 
 def _resolve_placeholders(
@@ -67,16 +106,18 @@ def _resolve_placeholders(
             raise BadProvider(config, f"{config}: cannot read the value of {match[0]}: {reason}") from error
         if text_value is None:
             raise BadProvider(config, f"{config}: there is no value for {match[0]}")
+        if sources.placeholders is not None:
+            sources.placeholders[text_value] = match[0]
         return text_value
 
     return _VARIABLE.sub(value, text)
 
 
-def _provider(name: str, configs: Mapping[str, str]) -> tuple[_Look, Mapping[str, str]]:
+def _provider(name: str, configs: Mapping[str, str], known: Mapping[str, _Look]) -> tuple[_Look, Mapping[str, str]]:
     config = f"config.providers.{name}.class"
     class_name = configs.get(config, "").strip()
-    if class_name not in _PROVIDERS:
-        supported = f"Supported are {', '.join(sorted(_PROVIDERS))}"
+    if class_name not in known:
+        supported = f"Supported are {', '.join(sorted(known))}"
         raise BadProvider(
             config if class_name else "config.providers",
             f"{config}={class_name} is not supported. {supported}"
@@ -84,7 +125,7 @@ def _provider(name: str, configs: Mapping[str, str]) -> tuple[_Look, Mapping[str
             else f"{config} is missing. {supported}",
         )
     prefix = f"config.providers.{name}.param."
-    return _PROVIDERS[class_name], {
+    return known[class_name], {
         key.removeprefix(prefix): value for key, value in configs.items() if key.startswith(prefix)
     }
 

@@ -2,8 +2,8 @@
 
 `target` chooses the cluster; `contexts` has the clusters that a user has named, and `marks` their protection;
 `cluster_pin` detects a different cluster at the same address; `broker_wait` waits for a cluster that is starting;
-`properties` reads configs; `routes` has proxies and replaced addresses; `sasl` authenticates, and warns of what
-`ignored_options` finds.
+`properties` reads configs; `routes` has proxies and replaced addresses; `kubectl` reads Secrets; `sasl` authenticates,
+and warns of what `ignored_options` finds.
 """
 
 from collections.abc import Mapping
@@ -42,6 +42,11 @@ class Connection(NamedTuple):
     def briefly_named(self) -> str:
         """The first bootstrap servers, for a notice: `doctor` uses all brokers as bootstrap servers."""
         return few_of([*map(format_address, self.bootstrap)], ",")
+
+    @property
+    def description(self) -> str:
+        """The bootstrap servers and the proxy, for people."""
+        return self.route.name_of(self.named)
 
     @property
     def route(self) -> Route:

@@ -5,10 +5,14 @@ from kcli.errors import ClusterChanged
 
 
 class ClusterPin:
-    """Remembers the first cluster id that a broker reports. All clients of a command share it, in any thread."""
+    """Remembers the first cluster id that a broker reports. All clients of a command share it, in any thread.
 
-    def __init__(self, cluster_id: str | None = None) -> None:
+    stored_advice  what to do about another id, if `cluster_id` is from a context and so must never be replaced
+    """
+
+    def __init__(self, cluster_id: str | None = None, stored_advice: str | None = None) -> None:
         self.cluster_id = cluster_id
+        self.stored_advice = stored_advice
         # Whether the broker of the latest connection can verify its identity: see `transport/cluster_check.py`.
         self.has_broker_check = False
         self.has_reported_unverified_rule = False
@@ -24,4 +28,4 @@ class ClusterPin:
         if reported_id and self.cluster_id is None:
             self.cluster_id = reported_id
         if reported_id and self.cluster_id and reported_id != self.cluster_id:
-            raise ClusterChanged(address, self.cluster_id, reported_id)
+            raise ClusterChanged(address, self.cluster_id, reported_id, self.stored_advice)

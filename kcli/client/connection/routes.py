@@ -1,4 +1,4 @@
-"""Where the socket for an address goes: to another address (--connect-to), and through a SOCKS5 proxy (--proxy).
+"""Where the socket for an address goes: to another address (--connect-to), and through SOCKS5 or kubectl (--proxy).
 
 Both options become client configs, so they reach every client and process that gets the cluster's other configs.
 `transport/sockets.py` follows the route.
@@ -6,6 +6,7 @@ Both options become client configs, so they reach every client and process that 
 
 import re
 from collections.abc import Iterable, Mapping
+from typing import NamedTuple
 
 from kcli.errors import ConfigurationError, few_of
 from kcli_protocol.addresses import MAX_PORT as MAX_PORT
@@ -22,12 +23,67 @@ SOCKS_PORT = 1080
 _HOST = r"\[[0-9a-fA-F:.]+\]|[\w.-]+"
 # In curl, socks5h means that the proxy resolves names. Here it always does.
 _PROXY_URL = rf"(?i:socks5h?)://(?:([^/:@]+):([^/]+)@)?({_HOST})(?::([0-9]{{1,5}}))?/?"
+KUBERNETES = "kubernetes://"
+KUBERNETES_GUIDE = "docs/guides/kubernetes.md"
+_LABEL = r"[a-z0-9][a-z0-9-]*"  # of a name in Kubernetes
+
+
+class Namespace(NamedTuple):
+    """A namespace in the cluster of one of kubectl's contexts."""
+
+    context: str
+    name: str
+
+    def __str__(self) -> str:
+        return f"{KUBERNETES}{self.context}/{self.name}"
+
+    def objects_named(self, host: str) -> list[str]:
+        """The pods and services of this namespace that a host name can mean to a pod there, the likeliest first.
+
+        The host name of a StatefulSet's pod is the pod's name. Source: Kubernetes, "DNS for Services and Pods".
+        """
+        if not re.fullmatch(rf"{_LABEL}(\.{_LABEL})*\.?", host.lower()):
+            return []
+        match host.lower().removesuffix(".").split("."):
+            case [pod, _, self.name, "svc", *_]:
+                return [f"pod/{pod}"]
+            case [service, self.name, "svc", *_] | [service]:
+                return [f"service/{service}"]
+            case [name, self.name]:  # the headless service may be called like its namespace
+                objects = [f"service/{name}", f"pod/{name}"]
+                return objects[::-1] if re.search(r"-\d+$", name) else objects
+            case [pod, _] | [pod, _, self.name]:
+                return [f"pod/{pod}"]
+        return []
+
+    def is_outside(self, host: str) -> bool:
+        """Whether a server that need not run in Kubernetes has a name that is not of Kubernetes, or an IP."""
+        labels = host.lower().removesuffix(".").split(".")
+        is_service = len(labels) == 1 and ":" not in host and labels != ["localhost"]
+        return not (is_service or "svc" in labels[2:4] or (len(labels) <= 3 and labels[-1] == self.name))
+
+
+def namespace_of(proxy: str | None) -> Namespace | None:
+    """Parse a value of --proxy; None if it is not for Kubernetes. Raises ConfigurationError."""
+    if proxy is None or not proxy.strip().startswith(KUBERNETES):
+        return None
+    # The contexts of EKS and OpenShift have slashes.
+    if not (match := re.fullmatch(rf"{KUBERNETES}(.+)/({_LABEL})/?", proxy.strip())):
+        raise ConfigurationError(
+            "The proxy needs a context of kubectl and a namespace: kcli never uses the current ones",
+            f"Write --proxy as {KUBERNETES}CONTEXT/NAMESPACE. To list the contexts: kubectl config get-contexts",
+        )
+    return Namespace(match[1], match[2])
 
 
 class Proxy:
     """A SOCKS5 proxy. The user name and the password are percent-encoded. Raises ConfigurationError."""
 
     def __init__(self, url: str) -> None:
+        if scheme := re.match(r"(?i)(k8s|kube\w*):/*", url.strip()):
+            raise ConfigurationError(
+                f"kcli has no proxy of the kind {scheme[0]}", f"Write --proxy as {KUBERNETES}CONTEXT/NAMESPACE."
+            )
         match = re.fullmatch(_PROXY_URL, url.strip())
         if not match or not 0 < int(match[4] or SOCKS_PORT) <= MAX_PORT:
             # The URL is not repeated: if it is malformed, its password cannot be found and hidden.
@@ -51,19 +107,37 @@ class Route:
 
     def __init__(self, configs: Mapping[str, str]) -> None:
         self.configs = {name: configs[name] for name in OPTIONS if name in configs}
-        self.proxy = Proxy(configs[PROXY]) if PROXY in configs else None
+        self.namespace = namespace_of(configs.get(PROXY))
+        self.proxy = Proxy(configs[PROXY]) if PROXY in configs and not self.namespace else None
         self._destinations = dict(map(_parse_rule, configs[CONNECT_TO].split(","))) if CONNECT_TO in configs else {}
 
     @property
     def options(self) -> tuple[str, ...]:
         return tuple(word for name, value in self.configs.items() for word in (OPTIONS[name], value))
 
+    @property
+    def proxy_name(self) -> str | None:
+        """The proxy's URL without credentials, in one spelling."""
+        if self.proxy:
+            return f"socks5://{format_address(self.proxy.address)}"
+        return str(self.namespace) if self.namespace else None
+
+    def name_of(self, addresses: str) -> str:
+        """Name a cluster for people. Behind different proxies, many clusters have the same addresses."""
+        return f"{addresses} via {self.proxy_name}" if self.proxy_name else addresses
+
+    def to_registry(self, address: Address) -> Route:
+        """The route to a schema registry, which may be outside Kubernetes."""
+        if self.namespace and self.namespace.is_outside(self.destination(address)[0]):
+            return Route({name: value for name, value in self.configs.items() if name != PROXY})
+        return self
+
     def destination(self, address: Address) -> Address:
         """The address to which this machine, or else the proxy, connects."""
         return self._destinations.get((address[0].lower(), address[1]), address)
 
     def is_direct(self, address: Address) -> bool:
-        return self.proxy is None and self.destination(address) == address
+        return PROXY not in self.configs and self.destination(address) == address
 
     def targets(self, address: Address) -> list[Address]:
         """The advertised addresses that an address stands for as the near end of a rule, unless a rule replaces it."""
@@ -101,6 +175,8 @@ class Route:
 
     def peer(self, address: Address) -> str:
         """Name all who can close a connection to an address. A tunnel does so if it cannot reach its target."""
+        if self.namespace:
+            return f"the tunnel to {self.describe(address)} in {self.namespace}"
         if self.proxy:
             return f"the proxy at {format_address(self.proxy.address)} or its target {self.describe(address)}"
         if not self.is_tunnel(address):

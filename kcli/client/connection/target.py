@@ -29,6 +29,8 @@ def connection(
     overrides: Iterable[str] = (),
     context: str | None = None,
     route: Route = DIRECT,
+    *,
+    source: contexts.ClusterSource | None = None,
 ) -> Connection:
     """Choose the cluster and read the configs. Raises ConfigurationError.
 
@@ -38,10 +40,19 @@ def connection(
     overrides  key=value strings, which take precedence over the file `config`
     context    the value of --context
     route      the values of --proxy and --connect-to
+    source     a context that is not saved yet, in place of the chosen one
     """
     file = {} if config is None else properties.load(config)
     explicit = registry_configs.override(file, properties.parse_pairs(overrides))
-    configs = routes.override(_normalize_configs(properties.resolve_configs(explicit)), route.configs)
+    if bootstrap is None and BOOTSTRAP not in explicit:
+        source = source or contexts.cluster_source(context)
+    # $KCLI_COMMAND_CONFIG is only the default of --command-config.
+    if source and source.context is None and config is not None:
+        source = source._replace(config=None)
+    source_proxy = proxy_of(source) if source else None
+    proxy = route.configs.get(routes.PROXY) or explicit.get(routes.PROXY) or source_proxy
+    configs = routes.override(_normalize_configs(properties.resolve_configs(explicit, proxy)), route.configs)
+    pin = ClusterPin()
     address = bootstrap if bootstrap is not None else configs.get(BOOTSTRAP)
     if address is not None and context is not None:
         source_of_address = "--bootstrap-server" if bootstrap is not None else BOOTSTRAP
@@ -49,10 +60,8 @@ def connection(
             f"--context {context} and {source_of_address} {address} both specify a cluster", "Use only one of them."
         )
     if address is None:
-        source = contexts.cluster_source(context)
-        # $KCLI_COMMAND_CONFIG is only the default of --command-config.
-        uses_source_config = source.context is not None or config is None
-        context_configs = _of_context(source.config) if source.config and uses_source_config else {}
+        assert source
+        context_configs = _of_context(source.config, proxy) if source.config else {}
         if source.schema_registry:
             context_configs = registry_configs.override(context_configs, {registry_configs.URL: source.schema_registry})
         if _has_credentials(file) and _has_credentials(context_configs):
@@ -68,8 +77,26 @@ def connection(
         address = source.bootstrap or context_configs.get(BOOTSTRAP) or contexts.DEFAULT_BOOTSTRAP
         configs = registry_configs.override(routes.override(context_configs, source.route_configs), configs)
         context = source.context
+        # Another kubeconfig may have a context of the same name, and its cluster the same services and Secrets.
+        if source.cluster_id and (namespace := routes.namespace_of(source_proxy)):
+            pin = _stored_pin(source, namespace)
     Route(configs)  # an invalid route is reported before any client starts
-    return Connection(properties.parse_addresses(address), configs, context, ClusterPin())
+    return Connection(properties.parse_addresses(address), configs, context, pin)
+
+
+def proxy_of(source: contexts.ClusterSource) -> str | None:
+    """The proxy of a context, which may be in its client properties. Raises ConfigurationError."""
+    if routes.PROXY in source.route_configs or not source.config:
+        return source.route_configs.get(routes.PROXY)
+    return properties.load(source.config).get(routes.PROXY)
+
+
+def _stored_pin(source: contexts.ClusterSource, namespace: routes.Namespace) -> ClusterPin:
+    from kcli.text import shell_commands  # few contexts need it
+
+    command = shell_commands.line(("context", "set", str(source.context), "--proxy", str(namespace)))
+    advice = f"No change was sent to it. Check KUBECONFIG. If the cluster of {source.description} is new: {command}"
+    return ClusterPin(source.cluster_id, advice)
 
 
 def options(
@@ -110,9 +137,9 @@ def affects_connection(pair: str) -> bool:
     return pair.strip().startswith(prefixes)
 
 
-def _of_context(path: str) -> dict[str, str]:
+def _of_context(path: str, proxy: str | None) -> dict[str, str]:
     """Load a context's properties file. Relative keystore and truststore paths are also looked up in its directory."""
-    configs = properties.resolve_configs(properties.load(path))
+    configs = properties.resolve_configs(properties.load(path), proxy)
     for name in RELATIVE_TO_CONTEXT:
         store_path = os.path.join(os.path.dirname(path), configs.get(name, ""))
         if configs.get(name) and os.path.exists(store_path):

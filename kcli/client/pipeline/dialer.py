@@ -20,7 +20,7 @@ from kcli.client.pipeline.client_configs import NetworkConfig
 from kcli.client.pipeline.handshake import open_connection
 from kcli.client.pipeline.topology import Topology
 from kcli.client.transport import cluster_check, parallel
-from kcli.client.transport.sockets import wrong_advertised_address
+from kcli.client.transport.sockets import watching_tunnel, wrong_advertised_address
 from kcli.errors import Failure, HungUp, TunnelFailed, Unreachable
 from kcli.system.limits import can_open_files
 from kcli.system.networking import TOO_MANY_SOCKETS, socket_limit
@@ -113,7 +113,8 @@ class Dialer:
         attempts = 0
         connect_ms = round(min(self._configs.connect_ms, limit_s * 1000))
         openers = [partial(self.open, address, connect_ms) for address in self._connection.bootstrap]
-        while isinstance(connection := parallel.first_success(openers, partial(notice, silence)), list):
+        on_silence = (lambda: None) if self._route.namespace else partial(notice, silence)  # kubectl may be logging in
+        while isinstance(connection := parallel.first_success(openers, on_silence), list):
             closed_early = next((failure for failure in connection if isinstance(failure, HungUp)), None)
             if closed_early is None or self._now_ms() >= deadline_ms:
                 raise self._unreachable(closed_early or min(connection, key=is_unknown_host))
@@ -139,7 +140,10 @@ class Dialer:
             expected = cluster_check.ExpectedBroker(
                 cluster_id, broker_id(node), address, self._route, self._topology.nodes
             )
-        return open_connection(address, self._connection.configs, timeout_ms / 1000, self._now_ms, expected, self._pin)
+        with watching_tunnel(self._route, address):
+            return open_connection(
+                address, self._connection.configs, timeout_ms / 1000, self._now_ms, expected, self._pin
+            )
 
     # --- in the background
 

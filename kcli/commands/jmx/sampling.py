@@ -35,6 +35,9 @@ def sample_metrics(
     wait: bool,
 ) -> int:
     address = _find_address(connection, node) if jmx_url is None else plan.parse_jmx_url(jmx_url)
+    if connection.pin and connection.pin.stored_advice:  # only a broker can confirm the context's cluster id
+        with options.open_admin(connection) as admin:
+            admin.cluster_id()
     route = connection.route
     names = object_name or (ALL_BEANS,)
     attribute_names = None if attributes is None else attributes.split(",")

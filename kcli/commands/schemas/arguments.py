@@ -51,7 +51,7 @@ def _with_registry(body: Callable[..., object], find: Callable[[Connection], Rea
     @functools.wraps(body)
     def with_client(connection: Connection, **arguments: object) -> object:
         client = find(connection)
-        cluster_names.remember(cluster_names.cluster_name(suggestions.cluster_options(), client.url))
+        cluster_names.remember(cluster_names.cluster_name(suggestions.cluster_options(), client.url, connection.route))
         return body(registry=client, **arguments)
 
     with_connection = options.connection(opened=False)(with_client)

@@ -310,14 +310,14 @@ class RegistryClient:
                 request.add_unredirected_header(name, value)  # a redirect may lead to another host
             tls_context = self._tls_context if url.startswith("https:") else None
             try:
-                with Wait(f"the schema registry at {url}"):
+                with Wait(f"the schema registry at {url}"), self._connection.connector(url) as connect:
                     response = interruptible(http_exchange.send_request)(
                         request,
                         self._connection.timeout_s,
                         tls_context,
                         MAX_RESPONSE_BYTES,
                         proxy=self._connection.proxy,
-                        connect=self._connection.connector(url),
+                        connect=connect,
                     )
             except (http_exchange.RequestFailed, TunnelFailed) as error:
                 problems.append(f"{url} cannot be reached{_describe_proxy(request)}: {error}")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from kcli import guard
 from kcli.client import admin as admin_client
 from kcli.client.connection import Connection
-from kcli.client.connection.registry_configs import URL
+from kcli.client.connection.registry_configs import URL, parse_urls
 from kcli.client.model import ConfigResource
 from kcli.client.transport.deadlines import SILENCE_LIMIT_MS
 from kcli.errors import BrokerError, ConfigurationError, Failure
@@ -72,7 +72,18 @@ def find_registry(connection: Connection) -> RegistryClient | None:
 def _client(connection: Connection, configs: Mapping[str, str]) -> RegistryClient:
     from kcli.records.registry.client import RegistryClient  # HTTP is slow to import
 
+    if connection.route.namespace and connection.pin and connection.pin.cluster_id:
+        _check_cluster_id(connection, configs[URL])
     return RegistryClient(configs, partial(guard.approve_change, connection))
+
+
+def _check_cluster_id(connection: Connection, urls: str) -> None:
+    """Under another kubeconfig, a service is another cluster's registry. Only a broker can reveal that."""
+    from kcli.client.connection.registry_addresses import address_of  # few commands need it
+
+    if any(connection.route.to_registry(address_of(url)).namespace for url in parse_urls(urls)):
+        with admin_client.connect(connection) as admin:
+            admin.describe_cluster()
 
 
 def require_registry(connection: Connection) -> RegistryClient:
@@ -91,7 +102,9 @@ def require_registry(connection: Connection) -> RegistryClient:
                 raise _only_a_directory(connection, directory)
             restart = _restart_with_registry(_cluster_directory(brokers) or "DIR")
             advice += local_cluster_advice(f" To enable it in a local cluster: {restart}")
-        raise ConfigurationError(f"No schema registry is configured for the cluster at {connection.named}", advice)
+        raise ConfigurationError(
+            f"No schema registry is configured for the cluster at {connection.description}", advice
+        )
     return registry
 
 
@@ -181,7 +194,7 @@ def _url(listener: str, broker_host: str) -> str:
 
 
 def _is_local(connection: Connection) -> bool:
-    return all(_is_loopback(host) for host, _ in connection.bootstrap)
+    return not connection.route.namespace and all(_is_loopback(host) for host, _ in connection.bootstrap)
 
 
 def _is_loopback(host: str) -> bool:

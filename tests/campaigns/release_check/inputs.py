@@ -17,7 +17,7 @@ TEST_FILE = re.compile(r"tests/(.*/)?test_\w+\.py")
 # These are inputs only of the parts that list them. Every other file is an input of every part.
 SPECIFIC_FILE = re.compile(
     r"(docs/.*|[^/]*)\.md|\.github/.*|benchmarks/.*|tests/sim/recorded_seeds\.json"
-    r"|tests/(browser|campaigns|conformance|containers|golden|hosts|portable)/(?!__init__\.py).*"
+    r"|tests/(browser|campaigns|conformance|containers|golden|hosts|kubernetes|portable)/(?!__init__\.py).*"
 )
 # The variables that change how Python, pytest or Java run, or what they run.
 VARIABLE = re.compile(r"THOROUGH|(PYTEST|HYPOTHESIS|JAVA)_.+|PYTHON(?!UNBUFFERED|DONTWRITEBYTECODE).+")

@@ -39,7 +39,7 @@ PINNED_CLUSTER = (
     GuardBug(
         name="any-cluster-passes-the-pin",
         file="kcli/client/connection/cluster_pin.py",
-        old="raise ClusterChanged(address, self.cluster_id, reported_id)",
+        old="raise ClusterChanged(address, self.cluster_id, reported_id, self.stored_advice)",
         new="self.cluster_id = reported_id",
         harm="a command continues at another cluster",
         tests=(PIN_TESTS,),
@@ -63,7 +63,7 @@ PINNED_CLUSTER = (
     GuardBug(
         name="the-monitor-does-not-pass-on-its-pin",
         file="kcli/monitor/command_process.py",
-        old="variables[PINNED] = pin.cluster_id",
+        old="variables |= pinned_variables(cluster.connection)",
         new="pass",
         harm="a button changes another cluster than the page shows",
         tests=("tests/integration/kcli/monitor/test_another_cluster.py",),
@@ -71,8 +71,8 @@ PINNED_CLUSTER = (
     GuardBug(
         name="commands-of-one-line-have-their-own-pins",
         file="kcli/command_line/protection.py",
-        old="self._pins.setdefault(connection.bootstrap, ClusterPin(os.environ.get(PINNED) or None))",
-        new="ClusterPin(os.environ.get(PINNED) or None)",
+        old="self._pins.setdefault((connection.bootstrap, connection.route.proxy_name), pin)",
+        new="pin",
         harm="doctor --fix changes another cluster than it has examined",
         tests=(f"{PROTECTION_TESTS}::test_connections_to_the_same_address_in_one_command_expect_the_same_cluster_id",),
     ),

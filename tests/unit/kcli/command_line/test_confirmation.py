@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 import kcli
+from kcli.client.connection.routes import DIRECT
 from kcli.client.model.groups import CommittedOffset
 from kcli.command_line.cluster_names import cluster_name
 from tests.support.fake_admin.world import Script, run
@@ -72,8 +73,8 @@ def test_prompt_in_kafkas_wording_is_preceded_by_the_cluster_name(world, tmp_pat
 
 
 def test_prompt_identifies_a_cluster_without_a_context_by_its_first_three_addresses():
-    assert cluster_name(("--bootstrap-server", "a:1"), "a:1") == "a:1"
-    assert cluster_name((), "a:1,b:1,c:1,d:1,e:1") == "a:1,b:1,c:1 and 2 more"
+    assert cluster_name(("--bootstrap-server", "a:1"), "a:1", DIRECT) == "a:1"
+    assert cluster_name((), "a:1,b:1,c:1,d:1,e:1", DIRECT) == "a:1,b:1,c:1 and 2 more"
 
 
 @pytest.mark.parametrize("line", ABOUT_THE_TOPIC)

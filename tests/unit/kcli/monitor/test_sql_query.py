@@ -5,12 +5,16 @@ import pytest
 from kcli.monitor.sql_query import query_environment
 from kcli.sql import database
 
-ENVIRONMENT = {"DB_PASSWORD": "a", "HTTP_PROXY": "b", "KAFKA_OPTS": "c", "PYTHONPATH": "d"}
+ENVIRONMENT = {"DB_PASSWORD": "a", "HTTP_PROXY": "b", "KAFKA_OPTS": "c", "PYTHONPATH": "d", "KUBECONFIG": "e"}
 
 
 @pytest.mark.parametrize(
     ("configs", "names"),
-    [({}, {"PYTHONPATH"}), ({"security.protocol": "SASL_SSL"}, {"PYTHONPATH", "KAFKA_OPTS", "HTTP_PROXY"})],
+    [
+        ({}, {"PYTHONPATH"}),
+        ({"security.protocol": "SASL_SSL"}, {"PYTHONPATH", "KAFKA_OPTS", "HTTP_PROXY"}),
+        ({"kcli.proxy": "kubernetes://dev/kafka"}, {"PYTHONPATH", "KAFKA_OPTS", "HTTP_PROXY", "KUBECONFIG"}),
+    ],
 )
 def test_query_gets_only_the_env_vars_needed_for_python_and_authentication(configs, names):
     assert query_environment(ENVIRONMENT, configs).keys() & ENVIRONMENT.keys() == names

@@ -27,7 +27,7 @@ def test_saved_contexts_are_loaded_unchanged(config: Path) -> None:
     known = Contexts('a "b".c\n', {'a "b".c\n': {"bootstrap-server": "x:1", "command-config": "/é\\"}, "☺😀\x7f": {}})
     contexts.save(known)
     assert contexts.load() == known
-    assert contexts.cluster_source()[1:] == ("x:1", "/é\\", None, contexts.load().current, {})
+    assert contexts.cluster_source()[1:] == ("x:1", "/é\\", None, contexts.load().current, {}, None)
     contexts.save(Contexts(None, {}))
     assert contexts.load() == Contexts(None, {})
 

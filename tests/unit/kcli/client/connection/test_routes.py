@@ -58,3 +58,49 @@ def test_localhost_behind_a_proxy_is_not_this_machine():
 def test_credentials_of_a_proxy_must_be_ascii(credentials):
     with pytest.raises(ConfigurationError, match="has a character that is not ASCII"):
         routes.Proxy(f"socks5://{credentials}@h:1")
+
+
+@pytest.mark.parametrize(
+    ("host", "objects"),
+    [
+        ("my-cluster-pool-0.my-cluster-kafka-brokers.kafka.svc", ["pod/my-cluster-pool-0"]),  # Strimzi
+        ("shop-controller-0.shop-controller-headless.kafka.svc.example.org", ["pod/shop-controller-0"]),  # Bitnami
+        ("kafka-0.kafka.kafka.svc.cluster.local", ["pod/kafka-0"]),  # Confluent
+        ("Redpanda-0.redpanda.kafka.svc.cluster.local.", ["pod/redpanda-0"]),
+        ("broker-0.kafka.svc", ["service/broker-0"]),
+        ("bootstrap", ["service/bootstrap"]),
+        ("bootstrap.kafka", ["service/bootstrap", "pod/bootstrap"]),
+        ("kafka-0.kafka", ["pod/kafka-0", "service/kafka-0"]),
+        ("kafka-0.headless", ["pod/kafka-0"]),
+        ("db-0.db.billing.svc", []),
+        ("db.billing.svc", []),
+        ("kafka-0.example.com", []),
+        ("--v", []),
+    ],
+)
+def test_a_host_name_means_only_objects_of_the_named_namespace(host, objects):
+    assert routes.namespace_of("kubernetes://dev/kafka").objects_named(host) == objects
+
+
+@pytest.mark.parametrize(
+    ("host", "is_direct"),
+    [
+        *((host, False) for host in ("registry", "registry.kafka", "registry.kafka.svc.", "registry.other.svc")),
+        *((host, True) for host in ("registry.example.com", "example.com", "localhost", "10.0.0.1", "::1")),
+    ],
+)
+def test_a_schema_registry_outside_kubernetes_is_reached_directly(host, is_direct):
+    route = routes.from_options("kubernetes://dev/kafka", ())
+    assert route.to_registry((host, 8081)).is_direct((host, 8081)) == is_direct
+
+
+@pytest.mark.parametrize(
+    ("proxy", "name"),
+    [
+        (None, "a:1"),
+        ("socks5h://ann:secret@bastion", "a:1 via socks5://bastion:1080"),
+        ("kubernetes://arn:aws:eks:cluster/shop/kafka", "a:1 via kubernetes://arn:aws:eks:cluster/shop/kafka"),
+    ],
+)
+def test_the_name_of_a_cluster_has_its_proxy_but_no_password(proxy, name):
+    assert routes.from_options(proxy, ()).name_of("a:1") == name

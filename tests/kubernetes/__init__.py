@@ -1,0 +1,1 @@
+"""kcli through a real Kubernetes API server and kubectl: `make kubernetes`."""
