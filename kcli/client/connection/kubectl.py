@@ -249,6 +249,6 @@ def _secrets(namespace: Namespace, *names: str) -> dict[str, dict[str, str]]:
     try:
         output = request(namespace, "read Secrets", *arguments).output
     except TunnelFailed as failure:
-        raise ConfigurationError(*failure.lines) from failure
+        raise ConfigurationError(failure.message, failure.advice) from failure
     document = json.loads(output) if output else {"items": []}
     return {secret["metadata"]["name"]: secret.get("data", {}) for secret in document.get("items", [document])}
