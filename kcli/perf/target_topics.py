@@ -7,6 +7,7 @@ from kcli.client.model import NewTopic
 from kcli.command_line import options, prompts, suggestions
 from kcli.errors import BrokerError, UsageError, few_of
 from kcli.printing import print_message
+from kcli.reassignments.topic_creation import create_topics, find_rules
 from kcli_protocol.errors import ErrorCode
 
 DEFAULT_TOPIC = "perf-test"
@@ -48,6 +49,6 @@ def create_if_missing(connection: Connection, topic: NewTopic, before_creation: 
         if any(existing.name == topic.name for existing in admin.list_topics()):
             return
         before_creation()
-        (result,) = admin.create_topics([topic])
+        (result,) = create_topics(admin, [topic], find_rules(admin, [topic.name]), on_unmet_rule=print_message)
         if isinstance(result, BrokerError) and result.code != ErrorCode.TOPIC_ALREADY_EXISTS:
             raise result

@@ -1,9 +1,10 @@
 """Places new partitions by the placement rules of the command's context, and finds the partitions that break them."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from kcli.changes.optional_reads import Unknown, if_allowed
 from kcli.client.admin import Admin
+from kcli.client.connection import Connection
 from kcli.client.model import CreatedTopic, NewTopic, Topic, TopicPartition
 from kcli.command_line.protection import current_connection
 from kcli.errors import BrokerError, Failure
@@ -45,15 +46,36 @@ class TopicPlacement:
                 f"Specify {required}, or change the rule.",
             )
 
-    def place_topics(self, topics: Sequence[NewTopic]) -> list[NewTopic | BrokerError]:
+    def place_topics(
+        self, topics: Sequence[NewTopic], on_unmet_rule: Callable[[str], None] | None = None
+    ) -> list[NewTopic | BrokerError]:
         """Give each topic that has a rule an assignment, or the error with which the brokers would reject it.
 
-        Raises UnmetRule.
+        A topic keeps the assignment that it has. Raises UnmetRule, unless `on_unmet_rule` takes a warning instead.
         """
+        try:
+            return self._place_together(topics)
+        except UnmetRule:
+            if on_unmet_rule is None:
+                raise
+        planned = list[NewTopic | BrokerError]()
+        for topic in topics:
+            try:
+                planned += self._place_together([topic])
+            except UnmetRule as failure:
+                planned.append(topic)
+                factor = topic.replication_factor
+                if factor and self.rules[topic.name].factor not in (None, factor):
+                    on_unmet_rule(f"Topic {topic.name} gets replication factor {factor}, against {self.origin}.")
+                else:
+                    on_unmet_rule(f"The brokers place topic {topic.name}. {failure.message}")
+        return planned
+
+    def _place_together(self, topics: Sequence[NewTopic]) -> list[NewTopic | BrokerError]:
         ruled = [
             topic._replace(replication_factor=topic.replication_factor or self.rules[topic.name].factor)
             for topic in topics
-            if topic.name in self.rules
+            if topic.name in self.rules and not topic.assignment
         ]
         # An assignment excludes the brokers' default counts, which only the controller knows.
         responses = self._admin.create_topics(ruled, validate_only=True) if ruled else ()
@@ -155,12 +177,12 @@ class TopicPlacement:
         return misplaced_partitions(self._with_policy(ReplicaLayout(brokers, ruled)), fixed_factors)
 
 
-def placement_of(admin: Admin, names: Collection[str]) -> TopicPlacement | None:
-    """Return the rules of the command's context for these topics; None if no rule matches one of them.
+def placement_of(admin: Admin, names: Collection[str], connection: Connection | None = None) -> TopicPlacement | None:
+    """Return the rules of a connection's context for these topics; None if no rule matches one of them.
 
-    Raises Failure if the rules cannot be read.
+    The default is the connection of the running command. Raises Failure if the rules cannot be read.
     """
-    connection = current_connection()
+    connection = connection or current_connection()
     rules_file = policy.placement_rules(None, connection) if connection and names else None
     if rules_file is None or not rule_by_topic(names, rules_file.rules):
         return None

@@ -20,6 +20,8 @@ from kcli.client.model import ZERO_ID, NewTopic
 from kcli.command_line import options
 from kcli.command_line.confirmation import Prompt
 from kcli.errors import BrokerError, Failure, few_of
+from kcli.printing import print_message
+from kcli.reassignments.topic_creation import find_rules
 from kcli.report import Report
 from kcli.text.joining import join_lines
 from kcli.text.units import count_of
@@ -78,10 +80,11 @@ def _recreate_topics(admin: Admin, change: ChangeEntry, *, dry_run: bool, yes: b
     absent = [name for name in deleted if name not in current or current[name]["id"] == deleted[name]["id"] != ZERO_ID]
     differences = _differences(deleted, {name: layout for name, layout in current.items() if name not in absent})
     lines = [*(f"  create {name}: {_layout(deleted[name])}" for name in absent), LOST_RECORDS]
+    topics = _placed(admin, [*map(_new_topic, deleted.values())])
     if dry_run:
         print_differences(WILL_DIFFER, differences)
         return Report(_dry_run_text(lines) if absent else TOPICS_EXIST, {"restored": absent, "dryRun": True})
-    restoration = TopicRestoration(admin, map(_new_topic, deleted.values()))
+    restoration = TopicRestoration(admin, topics)
     prompt = Prompt([*difference_lines(WILL_DIFFER, differences), *lines], QUESTION, yes)
     raise_first_error(execute_change(restoration.plan(UNDO, change.id), prompt if absent else NoPrompt.NO_LOSS))
     change_history.settle_undo(JOURNAL, change)
@@ -103,6 +106,13 @@ def _new_topic(topic: RecordedTopic) -> NewTopic:
     return NewTopic(
         topic["topic"], topic["partitionCount"], topic["replicationFactor"] or None, (), topic["configs"] or {}
     )
+
+
+def _placed(admin: Admin, topics: Sequence[NewTopic]) -> list[NewTopic]:
+    """Place the topics by their rules. A rejected topic stays as it is, so that the undo deals with the error."""
+    rules = find_rules(admin, [topic.name for topic in topics])
+    planned = rules.place_topics(topics, lambda text: print_message(f"Warning: {text}")) if rules else topics
+    return [placed if isinstance(placed, NewTopic) else topic for topic, placed in zip(topics, planned, strict=True)]
 
 
 def _differences(deleted: Mapping[str, RecordedTopic], current: Mapping[str, RecordedTopic | None]) -> list[str]:

@@ -1,28 +1,19 @@
 """What `kcli topics create` and `alter` say about the placement rules of a context."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from kcli.client.admin import Admin
-from kcli.client.connection import contexts
 from kcli.client.model import TopicPartition
 from kcli.command_line import suggestions
 from kcli.errors import Failure, few_of
 from kcli.printing import print_message
+from kcli.reassignments.topic_creation import find_rules
 
 if TYPE_CHECKING:
     from kcli.reassignments.topic_placement import TopicPlacement
 
 Assignments = Mapping[str, Sequence[Sequence[int]]]
-
-
-def find_rules(admin: Admin, names: Collection[str]) -> TopicPlacement | None:
-    """Return the placement rules for these topics; None if no rule matches. Raises Failure."""
-    if not contexts.contexts_with(contexts.PLACEMENT_RULES):
-        return None
-    from kcli.reassignments.topic_placement import placement_of  # slow to import, and rarely needed
-
-    return placement_of(admin, names)
 
 
 def announce(rules: TopicPlacement, assignments: Assignments, *, dry_run: bool) -> dict[str, dict[str, object]]:

@@ -34,7 +34,8 @@ from kcli.manifests.notation import rules, values
 from kcli.manifests.notation.node_reader import NodeReader
 from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.runs.ended_moves import with_newest_replicas
-from kcli.reassignments.topic_placement import UnmetRule, placement_of
+from kcli.reassignments.topic_creation import create_topics, find_rules
+from kcli.reassignments.topic_placement import placement_of
 from kcli.topics.changes import delete_existing_topics
 from kcli.topics.plan import internal_topics, min_isr
 from kcli.topics.plan.selection import MIN_ISR, NEW_NAME, NEW_NAME_RULE
@@ -242,42 +243,24 @@ def _replicas(topic: Topic, moves: Mapping[TopicPartition, Reassignment]) -> str
     return str(min(counts)) if len(counts) == 1 else f"{min(counts)}{RANGE}{max(counts)}"
 
 
-def _create_topics(admin: Admin, batch: Batch) -> list[CreatedTopic | BrokerError]:
+def _create_topics(admin: Admin, batch: Batch) -> Sequence[CreatedTopic | BrokerError]:
     topics = [*map(_new_topic, batch.changes)]
-    planned = _placed_by_rules(admin, topics, batch)
-    sent = [topic for topic in planned if isinstance(topic, NewTopic)]
-    responses = admin.create_topics(sent, validate_only=batch.validate_only) if sent else ()
+    results = create_topics(
+        admin,
+        topics,
+        find_rules(admin, [topic.name for topic in topics]),
+        send=lambda placed: admin.create_topics(placed, validate_only=batch.validate_only),
+        # An undo cannot choose another replication factor.
+        on_unmet_rule=batch.warn if batch.is_undo else None,
+    )
     created = [
-        min_isr.of_created(topic, response)
-        for topic, response in zip(sent, responses, strict=True)
-        if isinstance(response, CreatedTopic)
+        min_isr.of_created(topic, result)
+        for topic, result in zip(topics, results, strict=True)
+        if isinstance(result, CreatedTopic)
     ]
     for warning in min_isr.warnings(created):
         batch.warn(warning)
-    remaining_responses = iter(responses)
-    return [topic if isinstance(topic, BrokerError) else next(remaining_responses) for topic in planned]
-
-
-def _placed_by_rules(admin: Admin, topics: Sequence[NewTopic], batch: Batch) -> Sequence[NewTopic | BrokerError]:
-    """Raises UnmetRule, except in an undo: that cannot choose another factor, so the brokers place such a topic."""
-    placement = placement_of(admin, [topic.name for topic in topics])
-    if placement is None:
-        return topics
-    try:
-        return placement.place_topics(topics)
-    except UnmetRule:
-        if not batch.is_undo:
-            raise
-    planned = list[NewTopic | BrokerError]()
-    for topic in topics:
-        try:
-            planned += placement.place_topics([topic])
-        except UnmetRule:
-            planned.append(topic)
-            batch.warn(
-                f"Topic {topic.name} gets replication factor {topic.replication_factor}, against {placement.origin}."
-            )
-    return planned
+    return results
 
 
 def _new_topic(change: Change) -> NewTopic:

@@ -18,6 +18,8 @@ from kcli.command_line import options, suggestions
 from kcli.errors import BrokerError, Failure
 from kcli.perf.disk_check import describe_disks, topic_storage
 from kcli.polling import Polling
+from kcli.printing import print_message
+from kcli.reassignments.topic_creation import create_topics, find_rules
 from kcli.text.units import format_size
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
@@ -193,7 +195,9 @@ class SearchTopic:
 
         Raises BrokerError.
         """
-        (result,) = self._admin.create_topics([self._template._replace(name=self.name)])
+        topic = self._template._replace(name=self.name)
+        rules = find_rules(self._admin, [self.name])
+        (result,) = create_topics(self._admin, [topic], rules, on_unmet_rule=print_message)
         if not isinstance(result, BrokerError):
             return result.replication_factor
         # Hosted clusters allow only some configs.
