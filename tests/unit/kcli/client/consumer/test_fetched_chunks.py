@@ -7,7 +7,7 @@ import pytest
 
 from kcli.client.consumer.fetch_request import FetchedPartition
 from kcli.client.consumer.fetched_chunks import CHUNK_BYTES, BatchRules, ChunkSplitter
-from kcli.client.pipeline.decoding import last_header
+from kcli.client.pipeline.decoding import Corrupt, last_header
 from kcli_protocol.records.batch import LZ4, NONE, Record
 from kcli_protocol.records.build import build
 from tests.support.sample_data.random_records import random_records
@@ -49,3 +49,20 @@ def test_chunks_have_the_records_of_all_complete_batches(seed: int, max_value_by
         for record in chunk.records()
     ]
     assert by_batch == by_chunk == records[start : end - 1]
+
+
+def split_up_to(high_watermark: int, offsets: list[int]) -> int:
+    data = b"".join(build([Record(offset, 0, None, b"v")], base_offset=offset) for offset in offsets)
+    fetched = FetchedPartition("t", 0, 0, high_watermark, high_watermark, 0, (), memoryview(data))
+    chunks = ChunkSplitter(fetched, 0, BatchRules(committed=False, check_crcs=True)).split()
+    return sum(batch.count for chunk in chunks for batch in chunk.batches())
+
+
+@pytest.mark.parametrize("offsets", [[1 << 32, 1, 2], [0, 1 << 32, 2], [0, 1, 1 << 32]])
+def test_a_base_offset_beyond_the_high_watermark_is_corrupt(offsets: list[int]) -> None:
+    with pytest.raises(Corrupt, match="it has the base offset 4294967296"):
+        split_up_to(3, offsets)
+
+
+def test_batches_that_were_committed_during_the_fetch_are_intact() -> None:
+    assert split_up_to(3, [0, 2, 3, 4, 5]) == 5
