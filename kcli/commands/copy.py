@@ -112,7 +112,7 @@ def _group_names(ctx: click.Context, param: click.Parameter, lists: tuple[str, .
 @range_options.limit_rate
 @click.option("--no-verify", is_flag=True, help="Do not read the target back to verify the copy.")
 @click.option("--restart", is_flag=True, help="Discard the progress of earlier runs, and copy everything again.")
-@click.option("--allow-duplicates", is_flag=True, help="Copy even if the target may already have some of the records.")
+@click.option("--allow-duplicates", is_flag=True, help="Copy even if the target already has some of the records.")
 @options.dry_run
 @options.yes
 @options.connection(opened=False, defaults=DEFAULTS)

@@ -8,6 +8,7 @@ An orphan is a copy whose original the source has removed. Whether a group has r
 of offsets that the source has lost on either side of the committed offset.
 """
 
+from array import array
 from bisect import bisect_right
 from collections import Counter, deque
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -92,9 +93,10 @@ def translate(
     for original in originals:
         copies = pairing.copies_back_to(original)
         if copies:
-            *orphans, copy = copies
+            copy = copies[-1]
             while pending and pending[-1] > original.offset:
                 offset = pending.pop()
+                orphans = _OffsetRuns(orphan.offset for orphan in copies[:-1])
                 results[offset] = pairing.position(offset, original.offset, copy.offset, orphans)
             pairing.advance(original, copies)
         elif pairing.was_compacted(original):
@@ -113,14 +115,35 @@ def translate(
     return results | pairing.positions_before_all_originals(pending)
 
 
-def last_without_original(originals: Iterable[Original], stored: Iterable[Stored]) -> int | None:
-    """Return the offset of the newest copy that has no original; None if all have one. Both are given newest first.
+class _OffsetRuns:
+    """Descending offsets. Only the first offset and the length of each run of adjacent ones are stored."""
 
-    This finds the records of other producers where the journal has no producer IDs. It cannot tell them from orphans.
-    """
-    contents = (original.content for original in originals)
-    # Each search continues after the previous match.
-    return next((record.offset for record in stored if record.is_copy and record.content not in contents), None)
+    def __init__(self, offsets: Iterable[int]) -> None:
+        self._highest = array("q")
+        self._lengths = array("q")
+        self.extend(offsets)
+
+    def extend(self, offsets: Iterable[int]) -> None:
+        for offset in offsets:
+            if self._highest and offset == self._highest[-1] - self._lengths[-1]:
+                self._lengths[-1] += 1
+            else:
+                self._highest.append(offset)
+                self._lengths.append(1)
+
+    def __len__(self) -> int:
+        return sum(self._lengths)
+
+    def __getitem__(self, index: int) -> int:
+        for highest, length in zip(self._highest, self._lengths, strict=True):
+            if index < length:
+                return highest - index
+            index -= length
+        raise IndexError(index)
+
+    def count_from(self, lowest: int) -> int:
+        runs = zip(self._highest, self._lengths, strict=True)
+        return sum(min(highest - lowest + 1, length) for highest, length in runs if highest >= lowest)
 
 
 class _Pairing:
@@ -138,8 +161,8 @@ class _Pairing:
         self._backlog = 0
 
     @property
-    def copies_read_ahead(self) -> list[Stored]:
-        return list(self._copies)
+    def copies_read_ahead(self) -> _OffsetRuns:
+        return _OffsetRuns(copy.offset for copy in self._copies)
 
     def has_too_many_orphans(self, original: Original) -> bool:
         """Return whether more copies were read ahead than the source can have lost after `original`."""
@@ -180,9 +203,7 @@ class _Pairing:
         self._note_key(original.key)
         self._skipped.append(original.offset)
 
-    def position(
-        self, committed: int, original: int, copy: int | None, orphans: Sequence[Stored]
-    ) -> Position | NoPosition:
+    def position(self, committed: int, original: int, copy: int | None, orphans: _OffsetRuns) -> Position | NoPosition:
         """Translate an offset between `original` and the next pair. `copy` is None if the target has deleted it."""
         fewest_unread = max(len(orphans) - self._lost_offsets(original + 1, committed), 0)
         most_unread = min(len(orphans), self._lost_offsets(committed, self._next_original))
@@ -192,10 +213,10 @@ class _Pairing:
             copy is not None and self._extent.is_exclusive and self._next_copy - copy == self._next_original - original
         ):
             # Every offset between the pairs was copied.
-            unread = sum(orphan.offset - copy >= committed - original for orphan in orphans)
+            unread = orphans.count_from(copy + committed - original)
         else:
             return NoPosition(Cause.AMBIGUOUS if fewest_unread < most_unread else Cause.DIFFERENT, committed)
-        return Position(orphans[unread - 1].offset if unread else self._next_copy, self._backlog + unread)
+        return Position(orphans[unread - 1] if unread else self._next_copy, self._backlog + unread)
 
     def positions_before_all_originals(self, committed: Sequence[int]) -> dict[int, Position | NoPosition]:
         """Translate offsets before which the source has no original left that has a copy."""
@@ -204,7 +225,7 @@ class _Pairing:
         orphans = self.copies_read_ahead
         # The other orphans matter only if a group may not have read some, and they can be a whole log.
         if any(self._lost_offsets(offset, self._next_original) for offset in committed):
-            orphans += (record for record in self._stored if record.is_copy)
+            orphans.extend(record.offset for record in self._stored if record.is_copy)
         return {
             offset: self.position(offset, extent.source_start - 1, extent.target_start - 1, orphans)
             for offset in committed

@@ -15,12 +15,14 @@ from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.producer.batch_producer import RejectedRecords
+from kcli.clock import wall_clock_ms
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import packing, plan, render, topics
 from kcli.copying.comparison import compare
 from kcli.copying.journal import CopyState, Round, TargetWrite, to_document
 from kcli.copying.packing import Packed
 from kcli.copying.plan import Comparison, LeftRecords, Route
+from kcli.copying.rivals import RivalCheck
 from kcli.errors import BrokerError, Failure
 from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
 from kcli.records.ranges.offset_range import OffsetRange
@@ -31,12 +33,17 @@ from kcli.records.resumable.run_journal import RunJournal
 from kcli.records.resumable.target_writer import Arrived, TargetWriter
 from kcli.records.search import wait_for_registry
 from kcli_protocol.errors import ErrorCode
+from kcli_protocol.special_timestamps import LATEST
 
 # A round ends with the fetch response that exceeds one of these limits.
 ROUND_BYTES = 32 << 20
 ROUND_MS = 500.0
 # If a target rejects more records in one run, its configs are the problem.
 MAX_REJECTED = 1_000
+# At most this many offsets that others have written before a round are read back with it.
+MAX_OFFSETS_BEFORE_ROUND = 10_000
+# How often a following copy looks up the source's ends, to note when it has caught up.
+CHECKPOINT_MS = 60_000
 Outgoing = Mapping[TopicPartition, Sequence[Batch]]
 
 
@@ -47,12 +54,18 @@ class CopiesDiffer(Failure):
     """
 
 
+class RivalCopy(Failure):
+    """Another producer has written the same records during this run."""
+
+
 class CopyTask(NamedTuple):
     """What to copy, and how.
 
     rate         the limit in bytes per second
     verify       whether to read back what was written
     check_sizes  gets the bytes that a round will bring the target partitions to, and raises Failure to prevent that
+    ranges_ms    a time before which all records were produced within the ranges, or before them
+    target_ends  the offsets up to which the targets were searched for duplicates; None if duplicates are allowed
     """
 
     routes: Mapping[str, Route]
@@ -61,6 +74,8 @@ class CopyTask(NamedTuple):
     rate: int | None
     verify: bool
     check_sizes: Callable[[Mapping[TopicPartition, int]], None]
+    ranges_ms: int
+    target_ends: Mapping[TopicPartition, int] | None
     translate: packing.Translate | None = None
 
 
@@ -95,9 +110,13 @@ class Copier:
         self._warn = warn
         self._source, self._target, self._writer, self._target_cluster = sides
         self._writer.written |= state.written
-        self._verifies = task.verify
+        self._may_read_target = True
+        self._rivals = RivalCheck()
+        self._checked_ends = dict[TopicPartition, int]()
         self._rejected_count = 0
         self._initial_ends = {tp: part.end for tp, part in state.remaining.items()}
+        self._checkpoint_ms = task.ranges_ms
+        self._checkpoint_ends = self._initial_ends
         self.state = self._saved_state = state
         self.deleted: list[OffsetRange] = []
         self.deleted_copies: list[OffsetRange] | None = None
@@ -109,6 +128,7 @@ class Copier:
         """
         try:
             self._copy()
+            self._note_checkpoint()
             # A source that is deleted after it was read does no harm.
             with suppress(UnknownTopic):
                 self._source.check_identity()
@@ -168,6 +188,17 @@ class Copier:
                 self._save()
             if task.follow:
                 self._check_partition_counts()
+                if self._note_checkpoint() and (now_ms := wall_clock_ms()) > self._checkpoint_ms + CHECKPOINT_MS:
+                    self._checkpoint_ends = self._source.offsets(dict.fromkeys(self.state.remaining, LATEST))
+                    self._checkpoint_ms = now_ms
+
+    def _note_checkpoint(self) -> bool:
+        """Return whether the copy has reached the last known ends of the source, and if so, note their time."""
+        if any(self.state.remaining[tp].start < end for tp, end in self._checkpoint_ends.items()):
+            return False
+        if (self.state.caught_up_ms or 0) < self._checkpoint_ms:
+            self.state = self.state._replace(caught_up_ms=self._checkpoint_ms)
+        return True
 
     def _has_backlog(self, remaining: Mapping[TopicPartition, OffsetRange]) -> bool:
         """Return whether records from before this run are left. Retention is meant to limit those that follow."""
@@ -277,7 +308,9 @@ class Copier:
                 current = self._without_rejected(current, packed, written, rejections)
                 self.state = self.state._replace(round=current)
                 written = {tp: written[tp] + rejected.delivered for tp, rejected in rejections.items()}
-            comparison = self._compare(current, packed.batches)
+            arrived = self._read_back(current)
+        comparison = self._compare(current, packed.batches, arrived) if self._task.verify else Comparison()
+        rival = self._find_rival(packed.batches, arrived)
         state = self.state
         remaining = dict(self.state.remaining)
         for done in current.ranges:
@@ -304,6 +337,8 @@ class Copier:
         )
         if comparison.different:
             raise CopiesDiffer(render.differences(comparison.different, current.ranges))
+        if rival:
+            raise rival
 
     def _without_rejected(
         self,
@@ -332,21 +367,54 @@ class Copier:
             packed.leave_out(left)
         return current._replace(writes=writes, rejected=plan.merge_adjacent([*current.rejected, *left]))
 
-    def _compare(self, current: Round, outgoing: Outgoing) -> Comparison:
-        comparison = Comparison()
-        if not self._verifies:
-            return comparison
+    def _read_back(self, current: Round) -> dict[TopicPartition, Arrived]:
+        """Read a round's copies and the other producers' records, or nothing if no check needs them."""
+        starts = {
+            tp: write.start._replace(offset=self._first_unchecked(tp, write)) for tp, write in current.writes.items()
+        }
+        ends = {tp: self._writer.written[tp].offset for tp in starts}
+        self._checked_ends |= ends
+        has_others = any(
+            ends[tp] - starts[tp].offset > write.records - write.skipped for tp, write in current.writes.items()
+        )
+        is_needed = self._task.verify or (has_others and self._task.target_ends is not None)
+        if not (is_needed and self._may_read_target):
+            return {}
         try:
-            arrived = self._writer.read_back({tp: write.start for tp, write in current.writes.items()})
+            arrived = self._writer.read_back(starts)
         except BrokerError as error:
             if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise
-            self._verifies = False
+            self._may_read_target = False
             self._warn(render.NOT_READABLE)
-            return comparison
-        for tp, write in current.writes.items():
-            stored = arrived[tp]
-            if stored.has_others:
+            return {}
+        own_producers = self.state.history.producer_ids
+        for stored in arrived.values():
+            stored.others = [batch for batch in stored.others if batch.head.producer_id not in own_producers]
+        return arrived
+
+    def _first_unchecked(self, tp: TopicPartition, write: TargetWrite) -> int:
+        """Return from where to read a write back. A copy that only follows does not read all of a busy target."""
+        start = write.start.offset
+        searched_ends = self._task.target_ends
+        if searched_ends is None or (tp in self._checked_ends and not self._has_backlog(self.state.remaining)):
+            return start
+        checked_end = self._checked_ends.get(tp, searched_ends.get(tp, 0))
+        return min(max(checked_end, start - MAX_OFFSETS_BEFORE_ROUND), start)
+
+    def _find_rival(self, outgoing: Outgoing, arrived: Mapping[TopicPartition, Arrived]) -> RivalCopy | None:
+        if self._task.target_ends is not None:
+            for tp, batches in outgoing.items():
+                offset = self._rivals.find(tp, batches, arrived[tp].others if tp in arrived else ())
+                if offset is not None:
+                    return RivalCopy(render.rival_copy(tp, offset))
+        return None
+
+    def _compare(self, current: Round, outgoing: Outgoing, arrived: Mapping[TopicPartition, Arrived]) -> Comparison:
+        comparison = Comparison()
+        for tp, stored in arrived.items():
+            write = current.writes[tp]
+            if stored.others:
                 self._warn(render.other_writers(tp.topic))
             if stored.batches and stored.batches[0][1].head.has_append_time:
                 self._warn(render.replaces_timestamps(tp.topic))

@@ -7,12 +7,14 @@ reads further back in the target whenever it meets an older record.
 
 from array import array
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from functools import partial
 from math import inf
 from typing import NamedTuple
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
+from kcli.client.pipeline.decoding import Corrupt
 from kcli.clock import wall_clock_ms
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import contents, render
@@ -25,10 +27,25 @@ from kcli.records.ranges.source import RangeSource
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.records.fast_reader import FastRecord
 
-# The limit both for the bytes that are read from a target topic, and for the memory of their hashes.
-MAX_BYTES = 256_000_000
+
+class Limit(NamedTuple):
+    """How much of a topic is compared."""
+
+    bytes: int
+    records: int
+
+    def is_below(self, size: int, records: int) -> bool:
+        return self.bytes < size or self.records < records
+
+
+# With these numbers of records, the hashes need about as many bytes.
+PLAIN_LIMIT = Limit(bytes=256_000_000, records=32_000_000)
+COMPACTED_LIMIT = Limit(bytes=256_000_000, records=5_000_000)
+# This also applies to the source. A scheduled copy into a busy topic must not spend its time on the comparison.
+JOURNAL_LIMIT = Limit(bytes=64_000_000, records=100_000)
+# Of a target that exceeds its limit, the first records are still compared. An earlier copy usually begins with them.
+BEGINNING = Limit(bytes=8_000_000, records=20_000)
 BUCKETS = 1 << 16
-NUMBER_BYTES = 8
 
 
 class HashTable:
@@ -38,7 +55,9 @@ class HashTable:
         self._width = width
         self._hashes = defaultdict[int, "array[int]"](partial(array, "q"))
         self._rows = defaultdict[int, "array[int]"](partial(array, "q"))
-        self.size = 0  # in bytes
+
+    def __bool__(self) -> bool:
+        return bool(self._hashes)
 
     def __contains__(self, key: int) -> bool:
         return key in self._hashes.get(key % BUCKETS, ())
@@ -49,7 +68,6 @@ class HashTable:
     def put(self, key: int, row: Sequence[int] = ()) -> None:
         if key not in self:
             self._hashes[key % BUCKETS].append(key)
-            self.size += NUMBER_BYTES * (1 + self._width)
         if row:
             self._rows[key % BUCKETS][self._place(key)] = array("q", row)
 
@@ -85,10 +103,6 @@ class TargetIndex:
         self.has_duplicates = False
         self.replaced_keys = 0
 
-    @property
-    def size(self) -> int:
-        return self._contents.size + self._newest_values.size
-
     def add(self, records: Iterable[FastRecord], *, has_append_time: bool) -> None:
         self._has_append_time |= has_append_time
         for stored in records:
@@ -102,7 +116,7 @@ class TargetIndex:
 
     def compare(self, originals: Iterable[FastRecord]) -> None:
         """Compare the next records in the order in which they would be copied."""
-        if not self.size:
+        if not self._contents:
             return
         for original in originals:
             record = contents.comparable(original, changes_ids=self._changes_ids)
@@ -117,22 +131,23 @@ class TargetIndex:
                 self._newest_values.put(key, newest._replace(is_replaced=is_replaced))
 
 
-class _CannotCompare(Exception):
-    """The target's records cannot all be read. The argument says why."""
-
-
 class Findings(NamedTuple):
-    """A sentence for each risk that a copy has in one target topic; None if the risk is ruled out or not searched."""
+    """What a comparison has found in one target topic.
 
-    duplicates: str | None = None
-    newer_values: str | None = None
+    replaced_keys  how many keys would lose a value that is at least as new
+    obstacle       why the comparison is incomplete, if it is
+    """
+
+    has_duplicates: bool = False
+    replaced_keys: int = 0
+    obstacle: str | None = None
 
 
 class DuplicateSearch(NamedTuple):
     """Compares the records that a copy selects with those that its targets have. The methods raise Failure.
 
     changes_ids        whether a copied record can have other schema IDs than its original
-    allows_duplicates  whether only newer values matter
+    has_journal        whether earlier runs of this copy are known
     rate               the limit in bytes per second
     own_producers      the producers of earlier runs, whose records in the target are ignored
     """
@@ -142,44 +157,51 @@ class DuplicateSearch(NamedTuple):
     target_cluster: NamedCluster
     filter: RecordFilter
     changes_ids: bool
-    allows_duplicates: bool
+    has_journal: bool
     rate: int | None
     bar: ReadProgressBar
     own_producers: frozenset[int] = frozenset()
 
     def search(self, ranges: Sequence[OffsetRange], logs: Sequence[OffsetRange], *, is_compacted: bool) -> Findings:
         """Return the risks of copying `ranges` to the topic whose partitions have the offsets `logs`."""
-        topic = logs[0].topic
         index = TargetIndex(tracks_keys=is_compacted, changes_ids=self.changes_ids)
-        duplicates = newer_values = None
+        is_brief = self.has_journal and not is_compacted
+        limit = COMPACTED_LIMIT if is_compacted else PLAIN_LIMIT
+        target = _TargetReader(self, logs, index, JOURNAL_LIMIT if is_brief else limit)
+        source_limit = JOURNAL_LIMIT if is_brief else None
+        size = count = 0
         try:
-            self._compare(ranges, _TargetReader(self, logs, index), index, is_compacted=is_compacted)
-        except _CannotCompare as reason:
-            duplicates = render.may_have_copies(topic, str(reason))
-            newer_values = render.may_have_newer_values(topic, str(reason)) if is_compacted else None
-        else:
-            newer_values = render.has_newer_values(topic, index.replaced_keys) if index.replaced_keys else None
+            for chunk in self._chunks(ranges):
+                if source_limit and source_limit.is_below(size, count):
+                    obstacle = target.obstacle or render.too_much_to_compare(*source_limit)
+                    return Findings(index.has_duplicates, index.replaced_keys, obstacle)
+                self._compare(chunk, target, index)
+                if index.has_duplicates and not is_compacted:
+                    break
+                size += chunk.size
+                count += chunk.count
+                if target.obstacle and source_limit is not BEGINNING:
+                    source_limit = BEGINNING
+                    size = count = 0
         finally:
             self.bar.clear()
-        if index.has_duplicates:
-            duplicates = render.has_copies(topic)
-        return Findings(None if self.allows_duplicates else duplicates, newer_values)
+        return Findings(index.has_duplicates, index.replaced_keys, target.obstacle)
 
-    def _compare(
-        self, ranges: Sequence[OffsetRange], target: _TargetReader, index: TargetIndex, *, is_compacted: bool
-    ) -> None:
+    def _chunks(self, ranges: Sequence[OffsetRange]) -> Iterator[FetchedChunk]:
         reader = self.source.read(self.source.existing_parts(ranges), rate=self.rate)
         # The copy itself reports the batches that cannot be read.
         reader.skip_corrupt_batches()
-        while not reader.is_finished and (is_compacted or not index.has_duplicates):
+        while not reader.is_finished:
             self.bar.update(reader.progress)
-            for chunk in reader.poll_chunks():
-                originals = list(contents.candidates(chunk, self.filter))
-                if not self.filter.selects_all:
-                    originals = [record for record in originals if self._may_select(chunk.topic, record)]
-                if originals:
-                    target.read_back_to(min(record.timestamp for record in originals))
-                    index.compare(originals)
+            yield from reader.poll_chunks()
+
+    def _compare(self, chunk: FetchedChunk, target: _TargetReader, index: TargetIndex) -> None:
+        originals = list(contents.candidates(chunk, self.filter))
+        if not self.filter.selects_all:
+            originals = [record for record in originals if self._may_select(chunk.topic, record)]
+        if originals:
+            target.read_back_to(min(record.timestamp for record in originals))
+            index.compare(originals)
 
     def _may_select(self, topic: str, record: FastRecord) -> bool:
         try:
@@ -189,16 +211,23 @@ class DuplicateSearch(NamedTuple):
 
 
 class _TargetReader:
-    """Adds ever older records of a target topic to an index. Raises Failure, _CannotCompare."""
+    """Adds ever older records of a target topic to an index. Raises Failure.
 
-    def __init__(self, search: DuplicateSearch, logs: Sequence[OffsetRange], index: TargetIndex) -> None:
+    obstacle  why the index lacks records, if it does. No more are read then
+    """
+
+    def __init__(self, search: DuplicateSearch, logs: Sequence[OffsetRange], index: TargetIndex, limit: Limit) -> None:
         self._search = search
         self._index = index
         self._unread = list(logs)
         self._oldest_ms = inf
-        self._bytes = 0
+        self._limit = limit
+        self._bytes = self._records = 0
+        self.obstacle: str | None = None
 
     def read_back_to(self, time_ms: int) -> None:
+        if self.obstacle:
+            return
         if time_ms >= self._oldest_ms or not self._unread:
             return
         # With LogAppendTime, the copy of a record from the future is older than its original.
@@ -217,26 +246,42 @@ class _TargetReader:
                     unread.append(log._replace(end=start))
             self._unread = unread
             try:
-                self._read(parts)
+                self.obstacle = self._read(parts)
             except BrokerError as error:
                 if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                     raise
-                raise _CannotCompare(render.TARGET_NOT_READABLE) from error
+                self.obstacle = render.TARGET_NOT_READABLE
 
-    def _read(self, parts: Sequence[OffsetRange]) -> None:
-        reader = self._search.target.read(parts, rate=self._search.rate)
+    def _read(self, parts: Sequence[OffsetRange]) -> str | None:
+        """Add the records of `parts`, and return why some are missing."""
+        target = self._search.target
+        too_much = render.too_much_to_compare(*self._limit)
+        if sum(part.length for part in parts) > BEGINNING.records:
+            # Compaction leaves far fewer records than offsets.
+            estimate = target.estimate_roughly(parts)
+            if self._limit.is_below(self._bytes + estimate.bytes, self._records + estimate.records):
+                self._read_beginning([part for part in parts if part.length])
+                return too_much
+        reader = target.read(parts, rate=self._search.rate)
         corrupt = reader.skip_corrupt_batches()
+        is_intact = True
         while not reader.is_finished:
             for chunk in reader.poll_chunks():
                 self._bytes += chunk.size
-                if max(self._bytes, self._index.size) > MAX_BYTES:
-                    raise _CannotCompare(render.too_much_to_compare(MAX_BYTES))
+                self._records += chunk.count
                 records = list(contents.candidates(chunk, RecordFilter()))
                 self._index.add(self._without_own(records, chunk), has_append_time=chunk.has_append_time)
-                if len(records) < chunk.count:
-                    raise _CannotCompare(render.TARGET_CORRUPT)
-            if corrupt:
-                raise _CannotCompare(render.TARGET_CORRUPT)
+                is_intact &= len(records) == chunk.count
+                if self._limit.is_below(self._bytes, self._records):
+                    return too_much
+        return None if is_intact and not corrupt else render.TARGET_CORRUPT
+
+    def _read_beginning(self, parts: Sequence[OffsetRange]) -> None:
+        size = min(BEGINNING.bytes, self._search.rate or BEGINNING.bytes)
+        for batch in self._search.target.first_batches(parts, size, BEGINNING.records // len(parts)):
+            if batch.head.producer_id not in self._search.own_producers:
+                with suppress(Corrupt):
+                    self._index.add(batch.records(), has_append_time=batch.has_append_time)
 
     def _without_own(self, records: Sequence[FastRecord], chunk: FetchedChunk) -> Sequence[FastRecord]:
         if not self._search.own_producers:

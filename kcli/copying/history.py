@@ -11,8 +11,8 @@ class TargetHistory(NamedTuple):
     """The copies in one target partition.
 
     start           the partition's end offset before the first run
-    records         how many records were copied to it, not counting those before `untracked_end`
-    untracked_end   any record before this offset may be a copy, written by a release that saved no producer IDs
+    records         how many records were copied to it; too few if an earlier release has not counted them
+    untracked_end   0, or the end of the copies of a release that saved no producer IDs. No group can follow those
     """
 
     start: int
@@ -20,19 +20,28 @@ class TargetHistory(NamedTuple):
     untracked_end: int = 0
 
 
+class MovedGroup(NamedTuple):
+    """The offsets that a group had in the source, and those that the copy has committed for them in the target."""
+
+    source_offsets: Mapping[TopicPartition, int]
+    target_offsets: Mapping[TopicPartition, int]
+
+
 class CopyHistory(NamedTuple):
     """The part of a journal that outlasts complete runs. It grows with the runs, and not with the records.
 
-    ranges        the source offsets that completed rounds have covered, sorted and merged
-    left          the offsets within `ranges` whose records could not be copied
-    producer_ids  the producers that may have written copies
-    targets       has only the partitions of routes that keep their partition count
+    ranges          the source offsets that completed rounds have covered, sorted and merged
+    left            the offsets within `ranges` whose records could not be copied
+    producer_ids    the producers that may have written copies
+    created_topics  the targets that the copy has created, until they have the timestamp configs of their sources
     """
 
     ranges: Sequence[OffsetRange] = ()
     left: Sequence[OffsetRange] = ()
     producer_ids: frozenset[int] = frozenset()
     targets: Mapping[TopicPartition, TargetHistory] = {}
+    moved_groups: Mapping[str, MovedGroup] = {}
+    created_topics: frozenset[str] = frozenset()
 
     def with_starts(self, ends: Mapping[TopicPartition, int]) -> CopyHistory:
         """Add the target partitions that no run has known yet, with their end offsets."""

@@ -6,9 +6,9 @@ from typing import Any, NamedTuple
 from kcli.changes.journal import Document
 from kcli.client.consumer.truncation import LogPosition
 from kcli.client.model import TopicPartition
-from kcli.copying.history import CopyHistory, TargetHistory
+from kcli.copying.history import CopyHistory, MovedGroup, TargetHistory
 from kcli.copying.plan import Comparison, LeftRecords, RangeEnds, Route, Totals
-from kcli.records.ranges.offset_range import OffsetRange, merged
+from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.resumable.target_writer import WriteStart
 
 
@@ -45,6 +45,7 @@ class CopyState(NamedTuple):
     ends          where --until has ended the ranges
     sizes         the bytes written to each target partition, until the copy has caught up with the source
     history       what all runs have copied
+    caught_up_ms  a time up to which the copy has read all that was produced, or else when it began
     """
 
     remaining: Mapping[TopicPartition, OffsetRange]
@@ -59,21 +60,20 @@ class CopyState(NamedTuple):
     ends: RangeEnds | None = None
     sizes: Mapping[TopicPartition, int] = {}
     history: CopyHistory = CopyHistory()
+    caught_up_ms: int | None = None
 
 
 def history_of(state: CopyState) -> CopyHistory:
-    """Return a copy's history. Journals up to 2.0.0 have none, so any earlier record may have been copied."""
-    if any(state.history):
-        return state.history
+    """Return a copy's history, with what the journals of earlier releases lack.
+
+    Those up to 2.0.0 have no history. Those of 3.0.0 have none for a target with another partition count.
+    """
     writes = state.round.writes if state.round else {}
     targets = {tp: TargetHistory(write.start.offset) for tp, write in writes.items()}
-    targets |= {tp: TargetHistory(0, untracked_end=position.offset) for tp, position in state.written.items()}
-    return CopyHistory(
-        ranges=merged(part._replace(start=0, end=part.start) for part in state.remaining.values()),
-        left=merged(records.offsets for records in state.left),
-        producer_ids=frozenset(write.start.producer_id for write in writes.values()),
-        targets=targets,
-    )
+    for tp, position in state.written.items():
+        targets[tp] = TargetHistory(0, untracked_end=0 if any(state.history) else position.offset)
+    history = state.history.with_producers(write.start.producer_id for write in writes.values())
+    return history._replace(targets={**targets, **history.targets})
 
 
 def after_last_copy(state: CopyState, log: OffsetRange) -> OffsetRange:
@@ -92,14 +92,25 @@ def to_document(state: CopyState) -> Document:
         "refused": state.round.rejected,
     }
     ends = state.ends and {"untilMs": state.ends.until_ms, "partitions": sorted(state.ends.partitions)}
-    sizes = [[*tp, size] for tp, size in state.sizes.items()]
     history = any(state.history) and {
         "ranges": state.history.ranges,
         "left": state.history.left,
         "producerIds": sorted(state.history.producer_ids),
         "targets": [[*tp, *target] for tp, target in state.history.targets.items()],
     }
-    optional = {"partitioners": state.partitioners, "ends": ends, "sizes": sizes, "history": history}
+    moved_groups = {
+        group: {"source": _entries(moved.source_offsets), "target": _entries(moved.target_offsets)}
+        for group, moved in state.history.moved_groups.items()
+    }
+    optional = {
+        "partitioners": state.partitioners,
+        "ends": ends,
+        "sizes": _entries(state.sizes),
+        "history": history,
+        "movedGroups": moved_groups,
+        "createdTopics": sorted(state.history.created_topics),
+        "caughtUpMs": state.caught_up_ms,
+    }
     return {
         "remaining": list(state.remaining.values()),
         "totals": state.totals,
@@ -107,7 +118,7 @@ def to_document(state: CopyState) -> Document:
         "complete": state.is_complete,
         "read": [[*tp, *position] for tp, position in state.read.items()],
         "written": [[*tp, *position] for tp, position in state.written.items()],
-        "firstCopies": [[*tp, offset] for tp, offset in state.first_copies.items()],
+        "firstCopies": _entries(state.first_copies),
         "left": state.left,
         **{name: value for name, value in optional.items() if value},
     }
@@ -139,17 +150,28 @@ def from_document(document: Document) -> CopyState:
         partitioners=document.get("partitioners", {}),
         ends=ends and RangeEnds(ends["untilMs"], frozenset(TopicPartition(*entry) for entry in ends["partitions"])),
         sizes=_numbers(document.get("sizes", ())),
-        history=_history(document["history"]) if "history" in document else CopyHistory(),
+        history=_history(document) if "history" in document else CopyHistory(),
+        caught_up_ms=document.get("caughtUpMs"),
     )
 
 
 def _history(document: Document) -> CopyHistory:
+    history = document["history"]
     return CopyHistory(
-        ranges=tuple(OffsetRange(*entry) for entry in document["ranges"]),
-        left=tuple(OffsetRange(*entry) for entry in document["left"]),
-        producer_ids=frozenset(document["producerIds"]),
-        targets={TopicPartition(entry[0], entry[1]): TargetHistory(*entry[2:]) for entry in document["targets"]},
+        ranges=tuple(OffsetRange(*entry) for entry in history["ranges"]),
+        left=tuple(OffsetRange(*entry) for entry in history["left"]),
+        producer_ids=frozenset(history["producerIds"]),
+        targets={TopicPartition(entry[0], entry[1]): TargetHistory(*entry[2:]) for entry in history["targets"]},
+        moved_groups={
+            group: MovedGroup(_numbers(moved["source"]), _numbers(moved["target"]))
+            for group, moved in document.get("movedGroups", {}).items()
+        },
+        created_topics=frozenset(document.get("createdTopics", ())),
     )
+
+
+def _entries(numbers: Mapping[TopicPartition, int]) -> list[list[object]]:
+    return [[*tp, number] for tp, number in numbers.items()]
 
 
 def _numbers(entries: Iterable[Sequence[Any]]) -> dict[TopicPartition, int]:

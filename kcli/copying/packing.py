@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk, Source
 from kcli.client.model import TopicPartition
-from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, own_records
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch, check_timestamps, own_records
 from kcli.client.pipeline.encoding import Batch, BatchList
 from kcli.client.producer.partitioner import partitions_by_key
 from kcli.copying.plan import LeftRecords, Route
@@ -195,6 +195,7 @@ def _add_batch(
         targets[target].add_batch(Batch(body, head.codec, head.count, head.base_timestamp, head.max_timestamp))
         origins[target].append(_Origin(source, range(head.base_offset, head.next_offset)))
         return
+    check_timestamps(records)
     new_keys = _new_keys(batch, selected, translated) if translated and route.moves_new_keys else []
     by_partition = defaultdict[int, list[Record]](list)
     for record, partition in zip(records, _partitions(route, batch.partition, records, new_keys), strict=True):
@@ -231,7 +232,7 @@ def _records_to_encode(batch: FetchedBatch, route: Route, selected: list[Record]
     if not route.by_key and _can_copy_verbatim(batch) and (selected is None or len(selected) == batch.head.count):
         if not fits and selected is None:
             # It is going to be split, which is possible only if it can be read.
-            batch.records()
+            check_timestamps(batch.records())
         return None
     return batch.records() if selected is None else selected
 

@@ -10,6 +10,8 @@ from kcli.client.producer.partitioner import likely_hash
 from kcli.errors import ConfigurationError
 from kcli.records.ranges.offset_range import Bounds, OffsetRange
 
+OVERRIDE = "DYNAMIC_TOPIC_CONFIG"
+TIMESTAMPS = "message.timestamp."
 TIMESTAMP_TYPE = "message.timestamp.type"
 CREATE_TIME = "CreateTime"
 APPEND_TIME = "LogAppendTime"
@@ -20,9 +22,12 @@ BEFORE_MAX = "message.timestamp.before.max.ms"
 # Before Kafka 3.6, one config limited both directions.
 DIFFERENCE_MAX = "message.timestamp.difference.max.ms"
 NO_LIMIT = str((1 << 63) - 1)
+DEFAULT_DELETE_RETENTION_MS = 86_400_000
+# A daily run does not start at exactly the same time, and the cleaner needs two passes to remove a tombstone.
+PAUSE_TOLERANCE = 1.1
 # Configs that would change or reject copied timestamps, and those that refer to the source's brokers and storage.
 NOT_COPIED = (
-    "message.timestamp.",
+    TIMESTAMPS,
     "leader.replication.throttled.",
     "follower.replication.throttled.",
     "remote.",
@@ -137,9 +142,7 @@ def new_topic(
     configs = {
         config.name: config.value
         for config in config_values
-        if config.source == "DYNAMIC_TOPIC_CONFIG"
-        and config.value is not None
-        and not config.name.startswith(NOT_COPIED)
+        if config.source == OVERRIDE and config.value is not None and not config.name.startswith(NOT_COPIED)
     }
     if int(configs.get(MIN_ISR, 0)) > replicas > 0:
         configs[MIN_ISR] = str(replicas)
@@ -164,6 +167,30 @@ def needed_overrides(source: Sequence[ConfigEntry], target: Mapping[str, str | N
     return {name: value for name, value in needed.items() if target.get(name, value) != value}
 
 
+def config_differences(
+    source: Sequence[ConfigEntry], target: Mapping[str, str | None]
+) -> dict[str, tuple[str, str | None]]:
+    """Return the source's and the target's value of each config that differs. None is a default that is unknown."""
+    return {
+        config.name: (config.value, target.get(config.name))
+        for config in sorted(source, key=lambda config: config.name)
+        if config.value is not None
+        and config.value != target.get(config.name)
+        and (target.get(config.name) is not None or config.source == OVERRIDE)
+    }
+
+
+def timestamp_configs(source: Sequence[ConfigEntry], target: Mapping[str, str | None]) -> dict[str, str]:
+    """Return the configs with which the target treats the timestamps of new records as the source does."""
+    values = {config.name: config.value for config in source if config.name.startswith(TIMESTAMPS) and config.value}
+    if TIMESTAMP_TYPE not in target:  # the user may not describe the target
+        overrides = {config.name for config in source if config.source == OVERRIDE}
+        return {name: value for name, value in values.items() if name in overrides or value == APPEND_TIME}
+    if DIFFERENCE_MAX in values:
+        values = dict.fromkeys((BEFORE_MAX, AFTER_MAX), values[DIFFERENCE_MAX]) | values
+    return {name: value for name, value in values.items() if target.get(name, value) != value}
+
+
 def max_batch_bytes(configs: Mapping[str, str | None]) -> int | None:
     text = configs.get("max.message.bytes")
     return int(text) if text else None
@@ -171,6 +198,12 @@ def max_batch_bytes(configs: Mapping[str, str | None]) -> int | None:
 
 def may_be_compacted(configs: Mapping[str, str | None]) -> bool:
     return "cleanup.policy" not in configs or "compact" in (configs["cleanup.policy"] or "")
+
+
+def tombstones_may_have_expired(configs: Mapping[str, str | None], pause_ms: int) -> bool:
+    """Return whether compaction can have removed a tombstone that was produced during a pause of this length."""
+    retention_ms = int(configs.get("delete.retention.ms") or DEFAULT_DELETE_RETENTION_MS)
+    return may_be_compacted(configs) and pause_ms > retention_ms * PAUSE_TOLERANCE
 
 
 def retention_limit(configs: Mapping[str, str | None], name: str) -> float:

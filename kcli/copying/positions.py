@@ -17,7 +17,7 @@ from kcli.copying.journal import CopyState
 from kcli.errors import Failure
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.offset_range import OffsetRange
-from kcli.records.ranges.source import RangeSource
+from kcli.records.ranges.source import SAMPLE_BYTES, RangeSource
 from kcli_protocol.records.batch import Record
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
@@ -66,7 +66,7 @@ def _window(log: OffsetRange, size: int) -> OffsetRange:
 
 
 class PositionFinder(NamedTuple):
-    """Translates committed offsets for a copy that keeps its partitions.
+    """Finds the offsets at which groups continue in the target.
 
     names        the target topic of each source topic
     changes_ids  whether a copied record can have other schema IDs than its original
@@ -95,6 +95,38 @@ class PositionFinder(NamedTuple):
             for tp, pair, originals, stored in self._read_pairs(committed, state)
         }
 
+    def after_last_copies(self, targets: Collection[TopicPartition], state: CopyState) -> dict[TopicPartition, int]:
+        """Return the offset after the last copy in each target partition, or where one would be. Raises Failure."""
+        if not targets:
+            return {}
+        with self.target_cluster.named_in_failures():
+            logs = self.target.resolve(sorted(targets))
+        positions = dict[TopicPartition, int]()
+        shared = list[OffsetRange]()
+        for log in logs:
+            tp = log.topic_partition
+            history = state.history.targets[tp]
+            start = max(history.start, log.start)
+            end = state.written[tp].offset if tp in state.written else history.start
+            if end - history.start == history.records or end <= start:
+                positions[tp] = max(start, end)
+            else:
+                shared.append(OffsetRange(*tp, start, end))
+        own_producers = state.history.producer_ids
+        ends = _BackwardReader(
+            self._read_target, shared, lambda batch: [batch.end] if batch.head.producer_id in own_producers else []
+        )
+        positions |= {log.topic_partition: next(ends.newest_first(log.topic_partition), log.start) for log in shared}
+        with self.target_cluster.named_in_failures():
+            self.target.check_unchanged(state.written)
+        return positions
+
+    def with_records(self, ranges: Iterable[OffsetRange]) -> list[OffsetRange]:
+        """Return the ranges of the source in which a consumer gets a record, and not only markers. Raises Failure."""
+        parts = [part for part in ranges if part.length > 0]
+        found = {batch.topic_partition for batch in self.source.first_batches(parts, SAMPLE_BYTES, 1)} if parts else ()
+        return [part for part in parts if part.topic_partition in found]
+
     def other_records(self, spans: Collection[OffsetRange], producer_ids: Collection[int]) -> dict[OffsetRange, int]:
         """Return the offset of a record that none of these producers wrote, for each span of the target that has one.
 
@@ -115,27 +147,13 @@ class PositionFinder(NamedTuple):
 
     def others_among_copies(self, spans: Collection[OffsetRange], state: CopyState) -> dict[OffsetRange, int]:
         """Like `other_records`, for spans between the start of the copy and its last record. Raises Failure."""
-        found = dict[OffsetRange, int]()
-        tracked = dict[OffsetRange, OffsetRange]()
-        untracked = list[OffsetRange]()
+        shared = []
         for span in spans:
             history = state.history.targets[span.topic_partition]
-            start = max(history.start, history.untracked_end)
             written = state.written.get(span.topic_partition)
-            if written and written.offset - start != history.records:
-                tracked[span] = span._replace(start=max(span.start, start))
-            if span.start < min(span.end, history.untracked_end):
-                untracked.append(span)
-        others = self.other_records(tracked.values(), state.history.producer_ids)
-        by_target = _by_partition(untracked)
-        sources = [tp for tp in state.remaining if self.target_of(tp) in by_target]
-        for tp, _, originals, stored in self._read_pairs(sources, state):
-            parts = by_target[self.target_of(tp)]
-            end = max(span.end for span in parts)
-            offset = alignment.last_without_original(originals, (record for record in stored if record.offset < end))
-            if offset is not None:
-                found |= {span: min(offset, span.end - 1) for span in parts if span.start <= offset}
-        return found | {span: others[part] for span, part in tracked.items() if part in others}
+            if written and written.offset - history.start != history.records:
+                shared.append(span)
+        return self.other_records(shared, state.history.producer_ids)
 
     def _read_pairs(
         self, partitions: Collection[TopicPartition], state: CopyState
@@ -239,8 +257,7 @@ class _PartitionPair:
         ]
 
     def stored_of(self, batch: FetchedBatch) -> list[Stored]:
-        head = batch.head
-        is_copy = head.producer_id in self._producer_ids or head.base_offset < self._history.untracked_end
+        is_copy = batch.head.producer_id in self._producer_ids
         return [Stored(record.offset, *self._hashes(record), is_copy=is_copy) for record in batch.records()]
 
     def translate(
@@ -248,7 +265,7 @@ class _PartitionPair:
     ) -> Translation:
         extent = self._extent
         has_older_records = self._history.start > self._target_log.start
-        has_other_records = has_older_records or not (extent.is_exclusive or self._history.untracked_end)
+        has_other_records = has_older_records or not extent.is_exclusive
         positions = dict[int, Position | NoPosition]()
         within_extent = dict[int, int]()
         for offset in committed:

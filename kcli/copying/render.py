@@ -42,11 +42,17 @@ NEEDS_CONFIGS = "Ask the topic's owner, or get the permission DescribeConfigs."
 TARGET_NOT_READABLE = "you have no permission to read them"
 TARGET_CORRUPT = "some of them are corrupt"
 ALLOW_DUPLICATES = "To copy the records even if that duplicates some, add --allow-duplicates."
+ALLOW_DUPLICATES_AND_YES = "To confirm, add --allow-duplicates and --yes."
 ADD_YES = "To confirm, add --yes."
 NEEDS_CONFIRMATION = "This copy needs a confirmation."
 CUTOVER_LEAVES_RECORDS = (
     "The groups would move without these records. Wait until the transactions have ended, and run the command again."
 )
+STOP_PRODUCERS = "Stop the producers, and run the same command again."
+STOP_PRODUCERS_OR_YES = f"{STOP_PRODUCERS} To move the groups first, and copy the rest later, add --yes."
+AFTER_RIVAL = "Let only one machine continue. To have each record once, copy into an empty topic."
+WITHOUT_REGISTRY = "To check the IDs, configure both registries. To copy the bytes unchanged, add --keep-schema-ids."
+NOT_CREATED = "kcli restores them only in a topic that it knows it has created."
 MAX_SHOWN = 10
 KEY_ORDER_GUIDE = "docs/guides/topics.md, 'Keep the order of keys'"
 
@@ -55,6 +61,7 @@ class CopyPlan(NamedTuple):
     """What a run of `kcli copy` is going to do.
 
     target_cluster  the target cluster's address and proxy; None if it is the source cluster
+    ranges_ms       a time before which all records were produced within the ranges, or before them
     is_resumed      whether an interrupted copy is continued
     is_repeated     whether the same copy was completed before
     subjects        the subjects of the target registry under which schemas will be registered
@@ -64,6 +71,7 @@ class CopyPlan(NamedTuple):
     target_cluster: str | None
     new_topics: Sequence[NewTopic]
     ranges: Sequence[OffsetRange]
+    ranges_ms: int
     estimate: Estimate
     is_filtered: bool
     is_resumed: bool
@@ -180,9 +188,8 @@ def not_schemas(topic: str, part: str) -> str:
 
 def registry_unknown(topic: str, side: str) -> str:
     return (
-        f"Records of {topic} appear to have schema IDs, but no schema registry is configured for the {side}. The IDs "
-        "are copied unchanged, and may mean different schemas in the target cluster. "
-        "To map them, configure both registries and add --schemas."
+        f"Records of {topic} appear to have schema IDs, but no schema registry is configured for the {side}. "
+        "The IDs may mean different schemas in the target cluster."
     )
 
 
@@ -313,8 +320,46 @@ def not_searched(topic: str, limit: int) -> str:
     )
 
 
-def too_much_to_compare(limit: int) -> str:
-    return f"they exceed the {format_size(limit)} that kcli compares"
+def too_much_to_compare(size: int, records: int) -> str:
+    return f"kcli compares at most {format_size(size)} or {records:,} records"
+
+
+def tombstones_expired(route: Route, pause_ms: int) -> str:
+    return (
+        f"Keys that were deleted in {route.source} may stay in {route.target}: the copy was last up to date "
+        f"{format_duration(pause_ms / 1000)} ago, which exceeds the source's delete.retention.ms, and compaction has "
+        "removed records since. To avoid that, copy into an empty topic."
+    )
+
+
+def rival_copy(partition: TopicPartition, offset: int) -> str:
+    return (
+        f"Another producer has written the same records to {partition.topic}, probably this copy on another machine: "
+        f"see {partition} at offset {offset}. The target has them twice."
+    )
+
+
+def placed_by_rules(topic: str, origin: str) -> str:
+    return f"{topic} follows {origin}."
+
+
+def configs_differ(source: str, target: str, differences: Mapping[str, tuple[str, str | None]]) -> str:
+    lines = [
+        f"  {name}: {_config_value(new)} instead of {_config_value(old)}" for name, (old, new) in differences.items()
+    ]
+    return "\n".join([f"These configs of {target} differ from those of {source}:", *lines])
+
+
+def _config_value(value: str | None) -> str:
+    return "the default" if value is None else value or "empty"
+
+
+def timestamps_restored(source: str, target: str, configs: Mapping[str, str]) -> str:
+    return f"{target} now has the timestamp configs of {source}: {', '.join(map('='.join, configs.items()))}."
+
+
+def timestamps_not_restored(source: str, target: str, reason: str, command: str) -> str:
+    return f"{target} lacks the timestamp configs of {source}. {reason}\nTo set them: {command}"
 
 
 def configs_not_readable(source: str, target: str) -> str:

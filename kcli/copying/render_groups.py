@@ -8,6 +8,7 @@ from kcli.copying.alignment import Cause, NoPosition
 from kcli.copying.plan import Route
 from kcli.copying.render import few_sentences
 from kcli.errors import few_of
+from kcli.records.ranges.offset_range import OffsetRange
 from kcli.report import Report
 from kcli.text.joining import join_lines
 from kcli.text.units import count_of
@@ -15,7 +16,14 @@ from kcli.text.units import count_of
 REPEAT = "To commit the missing offsets, run the same command again."
 INCOMPLETE = "The copy is not complete."
 STOP_CONSUMERS = "Stop the consumers, and run the same command again."
-DRAIN = "Or copy without --groups, and let the groups finish the source before they switch."
+DRAIN = (
+    "Or copy without --groups, and let the groups finish the source. Then reset them to the end of the target, "
+    "before its producers start."
+)
+FINISH_SOURCE = (
+    "Stop the producers, let the group consume the source to its end, stop it, and run the same command again. "
+    "Start the producers on the target only after that."
+)
 READ_ON = "Let the group consume the source beyond these offsets, stop it, and run the same command again."
 USE_EMPTY_TOPIC = "To avoid that, copy into an empty topic."
 SKIP_ANYWAY = "To skip them, add --yes."
@@ -39,38 +47,53 @@ class PartitionMove(NamedTuple):
     """A group's offsets in a source partition and in its copy.
 
     source_offset  None if the group has committed none
-    target_offset  None in a dry run
-    backlog        the unread copies; in a dry run, the unread offsets of the source
+    target_offset  None in a dry run, or if keys move
+    backlog        the unread copies, or None if unknown; in a dry run, the unread offsets of the source
     """
 
     partition: TopicPartition
     source_offset: int | None
     target_offset: int | None
-    backlog: int
+    backlog: int | None
 
 
 class GroupResult(NamedTuple):
-    """What a copy has done with a group, or would do. `problem` says why the group is not moved, and what to do."""
+    """What a copy has done with a group, or would do. `problem` says why the group is not moved, and what to do.
+
+    target_offsets    where the group continues
+    is_moved_earlier  whether an earlier run has moved the group, which stays where it is
+    """
 
     group: str
     partitions: Sequence[PartitionMove]
     problem: str | None = None
+    target_offsets: Mapping[TopicPartition, int] = {}
+    is_moved_earlier: bool = False
 
 
-def other_partition_count(route: Route) -> tuple[str, str]:
+def only_some_partitions(route: Route) -> tuple[str, str]:
     return (
-        f"Groups cannot follow the copy: {route.source} has {count_of(route.source_partitions, 'partition')} and "
-        f"{route.target} has {route.target_partitions}, so keys move to other partitions.",
-        f"Copy to a topic with the same partition count. {DRAIN}",
+        f"Groups cannot follow the copy: keys of {route.source} move to other partitions, and only some are copied.",
+        "Copy all partitions, without --partition.",
     )
 
 
-def keys_move(route: Route) -> tuple[str, str]:
+def begun_by_old_release() -> tuple[str, str]:
     return (
-        f"Groups cannot follow the copy: keys of {route.source} get another schema ID, and move to other partitions.",
-        "Import the schemas with their IDs into the target registry, and copy into an empty topic without --schemas. "
-        + DRAIN,
+        "Groups cannot follow the copy: kcli 2.0.0 or older began it, and did not save which records are its copies.",
+        f"Copy into an empty topic. {DRAIN}",
     )
+
+
+def has_backlog(unread: Sequence[OffsetRange]) -> str:
+    return (
+        f"Keys move to other partitions, so it must have read all records, but it has a backlog in {few_of(unread)}.\n"
+        f"{FINISH_SOURCE}"
+    )
+
+
+def source_has_grown(left: Sequence[OffsetRange]) -> str:
+    return f"The source has received records during this run, which are not copied: {few_of(left)}."
 
 
 def target_not_readable(topics: Sequence[str]) -> tuple[str, str]:
@@ -105,6 +128,17 @@ def overwrites(group: str, partitions: Sequence[TopicPartition]) -> str:
     )
 
 
+def is_ahead(group: str, passed: Sequence[OffsetRange]) -> str:
+    return (
+        f"Group {group} is ahead in the target, and may have skipped its backlog: {few_of(passed)}. "
+        "It is moved back to these records."
+    )
+
+
+def stays_ahead(group: str, partitions: Sequence[TopicPartition]) -> str:
+    return f"Group {group} has read on since it was moved, and keeps its offsets in {few_of([*map(str, partitions)])}."
+
+
 def skips(group: str, offsets: Mapping[TopicPartition, int]) -> str:
     places = few_of([f"{tp} at offset {offset}" for tp, offset in offsets.items()])
     return f"Moving {group} skips records that other producers may have written to the target: see {places}."
@@ -124,13 +158,21 @@ def failure(group: str, problem: str) -> str:
     return f"Group {group} cannot be moved. {problem}"
 
 
-def with_groups(report: Report, results: Sequence[GroupResult], warnings: Iterable[str], *, dry_run: bool) -> Report:
+def with_groups(
+    report: Report,
+    results: Sequence[GroupResult],
+    *,
+    dry_run: bool,
+    warnings: Iterable[str] = (),
+    errors: Iterable[str] = (),
+) -> Report:
     """Add the groups to the text, the data and the failures of a copy's report."""
     assert isinstance(report.data, dict), "a copy always has data"
-    failures = (*report.failures, *(failure(result.group, result.problem) for result in results if result.problem))
+    problems = [failure(result.group, result.problem) for result in results if result.problem]
+    failures = (*report.failures, *problems, *errors)
     data = {
         **report.data,
-        "warnings": [*report.data["warnings"], *warnings],
+        "warnings": list(dict.fromkeys([*report.data["warnings"], *warnings])),
         "failed": list(failures),
         "groups": _data(results, dry_run=dry_run),
     }
@@ -140,14 +182,17 @@ def with_groups(report: Report, results: Sequence[GroupResult], warnings: Iterab
 
 def _lines(results: Sequence[GroupResult], *, dry_run: bool) -> list[str]:
     text = []
-    for group, partitions, _ in results:
-        backlog = count_of(sum(move.backlog for move in partitions), "record")
-        if dry_run:
-            text.append(f"Group {group} has a backlog of up to {backlog} in {count_of(len(partitions), 'partition')}.")
-        elif partitions:
-            text.append(
-                f"Moved group {group} in {count_of(len(partitions), 'partition')}, with a backlog of {backlog}."
-            )
+    for result in results:
+        group = result.group
+        backlog = count_of(sum(move.backlog or 0 for move in result.partitions), "record")
+        if result.is_moved_earlier:
+            text.append(f"Group {group} was moved by an earlier run, and keeps its offsets in the target.")
+        elif dry_run:
+            partitions = count_of(len(result.partitions), "partition")
+            text.append(f"Group {group} has a backlog of up to {backlog} in {partitions}.")
+        elif result.target_offsets:
+            partitions = count_of(len(result.target_offsets), "partition")
+            text.append(f"Moved group {group} in {partitions}, with a backlog of {backlog}.")
     return text
 
 
@@ -156,6 +201,7 @@ def _data(results: Sequence[GroupResult], *, dry_run: bool) -> list[dict[str, ob
         {
             "group": result.group,
             "moved": not dry_run and result.problem is None,
+            "movedEarlier": result.is_moved_earlier,
             "error": result.problem,
             "partitions": [
                 {
@@ -166,6 +212,10 @@ def _data(results: Sequence[GroupResult], *, dry_run: bool) -> list[dict[str, ob
                     "backlog": move.backlog,
                 }
                 for move in result.partitions
+            ],
+            "targetPartitions": [
+                {"topic": topic, "partition": partition, "offset": offset}
+                for (topic, partition), offset in sorted(result.target_offsets.items())
             ],
         }
         for result in results

@@ -118,6 +118,11 @@ class CopyRequest(NamedTuple):
     key_format: Format = Format()
     counts_late_records: bool = True
 
+    @property
+    def has_end(self) -> bool:
+        """Whether the user has chosen where the ranges end."""
+        return self.bounds.until_ms is not None or self.bounds.until_offset is not None
+
 
 def copy_request(
     connection: Connection, selection: SelectionOptions, typed: CopyOptions, given: GivenOptions
@@ -160,7 +165,7 @@ def copy_request(
         verify=not typed.no_verify,
         restart=typed.restart,
         counts_late_records=not typed.no_read_to_end,
-        allows_duplicates=typed.allow_duplicates,
+        allows_duplicates=typed.allow_duplicates or typed.restart,
         dry_run=typed.dry_run,
         yes=typed.yes,
         partitioner=_partitioner(source, target, given),

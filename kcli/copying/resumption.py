@@ -1,16 +1,30 @@
 """Decides where a run of a copy begins, from its options and the journal of earlier runs."""
 
+import os
 from collections.abc import Sequence
 
 from kcli.client.consumer.truncation import LogPosition
 from kcli.client.model import TopicPartition
-from kcli.copying import plan, range_limits, render
+from kcli.clock import wall_clock_ms
+from kcli.copying import journal, plan, range_limits, render
 from kcli.copying.clusters import CopyClusters
 from kcli.copying.journal import CopyState
 from kcli.copying.request import CopyRequest
 from kcli.copying.risks import Risks
 from kcli.errors import ConfigurationError
 from kcli.records.ranges.offset_range import Cut
+from kcli.records.resumable.run_journal import RunJournal
+
+
+def load_state(run_journal: RunJournal) -> CopyState | None:
+    """Return what earlier runs have saved, or None. Raises Failure."""
+    document = run_journal.load()
+    if document is None:
+        return None
+    state = journal.from_document(document)
+    # Journals up to 3.0.0 have no time.
+    caught_up_ms = state.caught_up_ms or int(os.path.getmtime(run_journal.path) * 1000)
+    return state._replace(history=journal.history_of(state), caught_up_ms=caught_up_ms)
 
 
 def initial_state(
@@ -28,7 +42,7 @@ def initial_state(
     if request.follow and any(part.start < (request.bounds.from_offset or 0) for part in ranges):
         message = f"--follow cannot start at offset {request.bounds.from_offset}: a partition ends before it."
         raise ConfigurationError(message, "Choose the partition with --partition, or an earlier offset.")
-    state = CopyState({})
+    state = CopyState({}, caught_up_ms=wall_clock_ms())
     if earlier:
         # Journals of earlier releases have no leader epochs.
         read = source.log_positions({partition: part.start for partition, part in earlier.remaining.items()})
@@ -51,7 +65,9 @@ def initial_state(
         # An interrupted --last keeps its shorter range.
         ended -= {part.topic_partition for part in ranges if part.end < chosen_ends[part.topic_partition]}
         ended |= ended_earlier
-        state = CopyState({}, written=earlier.written, history=earlier.history) if earlier.is_complete else earlier
+        state = earlier
+        if earlier.is_complete:
+            state = CopyState({}, written=earlier.written, history=earlier.history, caught_up_ms=earlier.caught_up_ms)
         if earlier.is_complete and earlier.left:
             risks.warn(render.left_earlier(plan.merge_adjacent(earlier.left)))
     starts = {

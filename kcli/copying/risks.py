@@ -1,7 +1,12 @@
-"""The warnings of a copy, and the confirmation of those that mean a possible loss or duplicates."""
+"""The warnings of a copy, and the rule by which it asks.
+
+kcli always looks. A possible loss, or a check that it cannot make, needs --yes. A duplicate that it has found needs
+--allow-duplicates. On a terminal, the user can confirm both at the prompt instead.
+"""
 
 from collections.abc import Sequence
 
+from kcli.client.model import TopicPartition
 from kcli.command_line import confirmation
 from kcli.command_line.conventions import NOTHING_CHANGED
 from kcli.copying import journal, plan, related_copies, render
@@ -10,14 +15,19 @@ from kcli.copying.duplicates import DuplicateSearch, Findings
 from kcli.copying.journal import CopyState
 from kcli.copying.render import CopyPlan
 from kcli.copying.request import CopyRequest
+from kcli.copying.tombstones import expired_tombstones
 from kcli.errors import ConfigurationError, Failure
 from kcli.printing import print_message
+from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.options import LARGE_BYTES
 from kcli.records.ranges.progress import ReadProgressBar
 
 
 class Risks:
-    """Collects the warnings of one run, and asks for a confirmation before the run loses or duplicates records."""
+    """Collects the warnings of one run, and asks for a confirmation before the run loses or duplicates records.
+
+    target_ends  the end offsets of the target partitions when they were compared
+    """
 
     def __init__(self, request: CopyRequest, clusters: CopyClusters, bar: ReadProgressBar) -> None:
         self._request = request
@@ -25,7 +35,9 @@ class Risks:
         self._bar = bar
         self.warnings: list[str] = []
         self._losses: list[str] = []  # the warnings that need a confirmation
+        self._duplicates: list[str] = []
         self._is_plan_shown = False
+        self.target_ends: dict[TopicPartition, int] = {}
 
     def warn(self, text: str) -> None:
         """Record a warning. It is printed with the plan or, if that was already shown, immediately."""
@@ -44,67 +56,99 @@ class Risks:
     def show_plan(self, lines: Sequence[str]) -> None:
         """Print the plan, and the warnings that no prompt has shown. It is then too late to ask."""
         for line in (*lines, *self.warnings):
-            if self._request.yes or line not in self._losses:
+            if self._request.yes or line not in (*self._losses, *self._duplicates):
                 print_message(line)
         self._is_plan_shown = True
 
-    def search_targets(self, copy_plan: CopyPlan, earlier: CopyState | None) -> list[Findings]:
-        """Return what the copy would duplicate or overwrite in its targets. Raises Failure.
-
-        A journal rules out duplicates, but other producers may have written newer values since the last copied record.
-        """
+    def look(self, copy_plan: CopyPlan, earlier: CopyState | None) -> None:
+        """Make the checks that read the records of the copy. Raises Failure."""
         request = self._request
-        if request.restart:
-            return []
+        target = self._clusters.target
         # Only the real run asks before it reads that much.
         may_read = not request.dry_run or copy_plan.estimate.bytes <= LARGE_BYTES
+        with request.target.named_in_failures():
+            logs = target.resolve(target.partitions(self._clusters.targets.topics))
+        self.target_ends = {log.topic_partition: log.end for log in logs}
+        if earlier:
+            for sentence in expired_tombstones(request, self._clusters, copy_plan, earlier, may_read=may_read):
+                self.note_loss(sentence)
+            logs = [journal.after_last_copy(earlier, log) for log in logs]
+        for topic in sorted({log.topic for log in logs if log.length}):
+            findings = Findings()
+            if not request.allows_duplicates or plan.may_be_compacted(self._clusters.target_configs[topic]):
+                if may_read:
+                    topic_logs = [log for log in logs if log.topic == topic and log.length]
+                    findings = self._compare(copy_plan, earlier, topic_logs)
+                else:
+                    self.warn(render.not_searched(topic, LARGE_BYTES))
+            if not (earlier or any(findings)):
+                print_message(render.not_empty(topic))
+
+    def _compare(self, copy_plan: CopyPlan, earlier: CopyState | None, logs: Sequence[OffsetRange]) -> Findings:
+        """Report what the copy would duplicate or overwrite in these partitions of one target topic."""
+        request = self._request
+        topic = logs[0].topic
+        is_compacted = plan.may_be_compacted(self._clusters.target_configs[topic])
         search = DuplicateSearch(
             self._clusters.source,
             self._clusters.target,
             request.target,
             request.filter,
             changes_ids=request.registers_schemas,
-            allows_duplicates=request.allows_duplicates or earlier is not None,
+            has_journal=earlier is not None,
             rate=request.rate,
             bar=self._bar,
             own_producers=earlier.history.producer_ids if earlier else frozenset(),
         )
-        with request.target.named_in_failures():
-            all_logs = self._clusters.target.resolve(self._clusters.target.partitions(self._clusters.targets.topics))
-        if earlier:
-            all_logs = [journal.after_last_copy(earlier, log) for log in all_logs]
-        all_findings = []
-        for topic in sorted({log.topic for log in all_logs if log.length}):
-            findings = Findings()
-            is_compacted = plan.may_be_compacted(self._clusters.target_configs[topic])
-            is_needed = not request.yes and (is_compacted or not search.allows_duplicates)
-            if is_needed and may_read:
-                logs = [log for log in all_logs if log.topic == topic and log.length]
-                ranges = [part for part in copy_plan.ranges if request.names[part.topic] == topic]
-                findings = search.search(ranges, logs, is_compacted=is_compacted)
-            elif is_needed:
-                self.warn(render.not_searched(topic, LARGE_BYTES))
-            if not (earlier or any(findings)):
-                print_message(render.not_empty(topic))
-            all_findings.append(findings)
-        return all_findings
+        ranges = [part for part in copy_plan.ranges if request.names[part.topic] == topic]
+        findings = search.search(ranges, logs, is_compacted=is_compacted)
+        if request.allows_duplicates:
+            findings = findings._replace(has_duplicates=False)
+        elif findings.has_duplicates:
+            self._duplicates.append(render.has_copies(topic))
+            self.warn(render.has_copies(topic))
+        elif findings.obstacle:
+            # With a journal, only another copy can have written duplicates.
+            report = self.warn if earlier else self.note_loss
+            report(render.may_have_copies(topic, findings.obstacle))
+        if is_compacted and findings.obstacle:
+            self.note_loss(render.may_have_newer_values(topic, findings.obstacle))
+        elif findings.replaced_keys:
+            self.note_loss(render.has_newer_values(topic, findings.replaced_keys))
+        return findings
 
-    def confirm(self, all_findings: Sequence[Findings]) -> None:
+    @property
+    def missing_options(self) -> str | None:
+        """Advice on the options that the copy needs where kcli cannot ask; None if it has them."""
+        lacks_yes = bool(self._losses) and not self._request.yes
+        if self._duplicates:
+            return render.ALLOW_DUPLICATES_AND_YES if lacks_yes else render.ALLOW_DUPLICATES
+        return render.ADD_YES if lacks_yes else None
+
+    def related_copies(self) -> list[str]:
+        """Return lines about the copies on this machine that may have written the duplicates."""
+        if not self._duplicates:
+            return []
+        run_journal = self._clusters.journal(self._clusters.targets.topics)
+        return related_copies.advice(run_journal.subject, run_journal.saved_subjects())
+
+    def confirm_copy(self) -> None:
         """Ask before a copy that can lose or duplicate records. Raises Failure."""
-        prompt, advice = self.prompt(all_findings)
-        if prompt.lines and prompt.lacks_yes:
-            raise Failure("\n".join(prompt.lines), f"{NOTHING_CHANGED} {advice}")
-        if prompt.lines:
-            confirmation.confirm(prompt)
+        if advice := self.missing_options:
+            losses = () if self._request.yes else self._losses
+            lines = [*self._duplicates, *losses, *self.related_copies()]
+            self._ask(lines, "Copy anyway?", NOTHING_CHANGED, f"{NOTHING_CHANGED} {advice}")
 
-    def prompt(self, all_findings: Sequence[Findings]) -> tuple[confirmation.Prompt, str]:
-        """Return the prompt for the copy's risks, which has no lines if there are none, and how to confirm them."""
-        request = self._request
-        duplicates = [findings.duplicates for findings in all_findings if findings.duplicates]
-        losses = [*self._losses, *(findings.newer_values for findings in all_findings if findings.newer_values)]
-        lines = [*duplicates, *losses]
-        if duplicates:
-            run_journal = self._clusters.journal(self._clusters.targets.topics)
-            lines += related_copies.advice(run_journal.subject, run_journal.saved_subjects())
-        prompt = confirmation.required(lines, "Copy anyway?", request.yes, where=request.target.name)
-        return prompt, render.ADD_YES if losses else render.ALLOW_DUPLICATES
+    def confirm_move(self, text: str) -> None:
+        """Ask before the groups move in spite of a loss that has appeared during the copy. Raises Failure."""
+        if not self._request.yes:
+            self._ask([text], "Move the groups anyway?", render.STOP_PRODUCERS, render.STOP_PRODUCERS_OR_YES)
+            self.warnings.append(text)
+        self.warn(text)
+
+    def _ask(self, lines: Sequence[str], question: str, declined: str, advice: str) -> None:
+        """Prompt for what the options have not confirmed. --yes means that nobody is to be asked."""
+        prompt = confirmation.required(lines, question, yes=False, where=self._request.target.name)
+        if self._request.yes or prompt.lacks_yes:
+            raise Failure("\n".join(lines), advice)
+        confirmation.confirm(prompt._replace(declined=declined))

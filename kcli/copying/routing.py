@@ -15,8 +15,7 @@ from kcli.records.ranges import key_hash
 class Router:
     """Plans the routes of a copy. The methods raise Failure.
 
-    partitioners          for each source topic whose keys can move, the partitioner that places them
-    topics_with_new_keys  the source topics whose keys get other schema IDs
+    partitioners  for each source topic whose keys can move, the partitioner that places them
     """
 
     def __init__(self, request: CopyRequest, clusters: CopyClusters, risks: Risks) -> None:
@@ -25,7 +24,7 @@ class Router:
         self._risks = risks
         self._last_keys = cache(lambda topic: key_hash.last_keys(clusters.source, topic, request.rate))
         self.partitioners: dict[str, str] = {}
-        self.topics_with_new_keys: set[str] = set()
+        self._topics_with_new_keys: set[str] = set()
 
     def route(self, source: str, target_partitions: int, earlier: CopyState | None) -> Route:
         target = self._request.names[source]
@@ -43,17 +42,22 @@ class Router:
             self._risks.warn(warning)
         return route
 
+    def moves_keys(self, route: Route) -> bool:
+        """Return whether keys get other partitions. A run can find that out only when it meets a key's schema ID."""
+        return route.by_key or (route.moves_new_keys and route.source in self._topics_with_new_keys)
+
     def note_new_keys(self, route: Route) -> None:
         if route.target_partitions > 1 and not route.by_key:
-            self.topics_with_new_keys.add(route.source)
+            self._topics_with_new_keys.add(route.source)
             self._risks.warn(render.new_keys(route))
 
     def check_key_order(self, copy_plan: CopyPlan) -> None:
         """Report the routes in which a key's records from several partitions can meet in one. Raises Failure."""
         for route in copy_plan.routes.values():
-            moves_keys = route.by_key or (route.moves_new_keys and route.source in self.topics_with_new_keys)
             ranges = route.ranges_among(copy_plan.ranges)
-            if moves_keys and key_order.can_change(self._clusters.source, route, ranges, self._request.rate):
+            if self.moves_keys(route) and key_order.can_change(
+                self._clusters.source, route, ranges, self._request.rate
+            ):
                 is_loss = not copy_plan.is_resumed and (
                     plan.may_be_compacted(self._clusters.target_configs[route.target])
                     or key_order.has_order(self._last_keys(route.source), route.source_partitions)

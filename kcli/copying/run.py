@@ -1,21 +1,26 @@
 """One run of `kcli copy`: inspect source and target, show the plan, create target topics, copy, report."""
 
 from collections.abc import Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from typing import TYPE_CHECKING
 
 from kcli import guard
 from kcli.client.model import TopicPartition
-from kcli.copying import journal, render, topics
+from kcli.clock import wall_clock_ms
+from kcli.command_line import suggestions
+from kcli.copying import journal, render
 from kcli.copying.clusters import CopyClusters
+from kcli.copying.creation import Creation, TargetCreator
+from kcli.copying.history import CopyHistory
 from kcli.copying.journal import CopyState
 from kcli.copying.render import CopyPlan
 from kcli.copying.request import CopyRequest
-from kcli.copying.resumption import initial_state
+from kcli.copying.resumption import initial_state, load_state
 from kcli.copying.retention import RetentionCheck
 from kcli.copying.risks import Risks
 from kcli.copying.routing import Router
 from kcli.copying.transfer import Transfer
+from kcli.errors import Failure
 from kcli.records.ranges import late_records
 from kcli.records.ranges.offset_range import Cut, LateRecords, OffsetRange, total
 from kcli.records.ranges.options import confirm_size
@@ -23,7 +28,6 @@ from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.resumable.run_journal import RunJournal
 from kcli.report import Report
 from kcli.text.joining import join_lines
-from kcli.topics import factors
 from kcli_protocol.special_timestamps import LATEST
 
 if TYPE_CHECKING:
@@ -54,17 +58,17 @@ class _CopyRun:
         if not request.dry_run:
             with request.target.named_in_failures():
                 guard.approve_change(request.target.connection)
-        creations = self._plan_creations()
-        self._clusters.target_configs |= {name: dict(creation.configs) for name, creation in creations.items()}
-        run_journal = None if creations else self._open_journal()
-        document = run_journal.load() if run_journal and not request.restart else None
-        earlier = journal.from_document(document) if document else None
-        earlier = earlier and earlier._replace(history=journal.history_of(earlier))
+        clusters = self._clusters
+        creator = TargetCreator(request, clusters)
+        clusters.target_configs |= {name: dict(creation.configs) for name, creation in creator.planned.items()}
+        run_journal = None if creator.planned else self._open_journal()
+        earlier = load_state(run_journal) if run_journal and not request.restart else None
         # A transaction that ends after the ranges are chosen has still cut them short.
         self._check_open_transactions()
-        cuts = self._clusters.source.cuts(self._clusters.partitions, request.bounds)
-        state = initial_state(request, self._clusters, self._risks, cuts, earlier)
-        copy_plan = self._plan(creations, earlier, list(state.remaining.values()))
+        started_ms = wall_clock_ms()
+        cuts = clusters.source.cuts(clusters.partitions, request.bounds)
+        state = initial_state(request, clusters, self._risks, cuts, earlier)
+        copy_plan = self._plan(creator.planned, earlier, list(state.remaining.values()), started_ms)
         copy_plan = copy_plan._replace(late=self._late_records(cuts))
         schemas = None if request.keeps_schema_ids else self._plan_schemas(copy_plan)
         state = state._replace(partitioners=self._router.partitioners)
@@ -72,38 +76,68 @@ class _CopyRun:
             schemas.check_copied_keys(earlier.history.ranges)
         groups = self._plan_groups(copy_plan, earlier) if request.groups else None
         self._router.check_key_order(copy_plan)
+        if not request.dry_run:
+            confirm_size(copy_plan.estimate, yes=request.yes)
+        self._risks.look(copy_plan, earlier)
         copy_plan = copy_plan._replace(
             warnings=list(self._risks.warnings), subjects=schemas.subjects if schemas else ()
         )
-        lines = render.plan_lines(copy_plan, dry_run=request.dry_run)
         if request.dry_run:
-            report = self._preview(copy_plan, earlier, lines)
-            return groups.with_preview(report, copy_plan.ranges) if groups else report
-        confirm_size(copy_plan.estimate, yes=request.yes)
-        self._risks.confirm(self._risks.search_targets(copy_plan, earlier))
-        self._risks.show_plan(lines)
+            report = self._preview(copy_plan)
+            return groups.with_preview(report) if groups else report
+        self._risks.confirm_copy()
+        self._risks.show_plan(render.plan_lines(copy_plan, dry_run=False))
         # The confirmation prompt may have waited for a long time.
-        self._clusters.check_unchanged(state.read, state.written)
+        clusters.check_unchanged(state.read, state.written)
         if schemas:
             schemas.register()
-        if creations:
-            with request.target.named_in_failures():
-                topics.create(self._clusters.target_admin, self._clusters.target, copy_plan.new_topics)
+        if creator.planned:
+            creator.create()
         run_journal = run_journal or self._open_journal()
+        created = state.history.created_topics | creator.planned.keys() | self._created_before_restart(run_journal)
+        history = state.history._replace(created_topics=frozenset(created))
         if groups:  # the records that have arrived since are then checked with those among the copies
-            state = state._replace(history=state.history.with_starts(groups.checked_ends))
-        transfer = Transfer(request, self._clusters, self._risks, self._retention, self._bar)
-        report, state = transfer.run(copy_plan, run_journal, self._with_target_starts(state, copy_plan), schemas)
-        return groups.commit(report, state) if groups else report
+            history = history.with_starts(groups.checked_ends)
+        state = state._replace(history=self._with_target_starts(history, copy_plan))
+        transfer = Transfer(request, clusters, self._risks, self._retention, self._bar)
+        report, state = transfer.run(copy_plan, run_journal, state, schemas)
+        return self._complete_move(report, state, groups, creator, run_journal) if groups else report
 
-    def _preview(self, copy_plan: CopyPlan, earlier: CopyState | None, lines: Sequence[str]) -> Report:
+    def _preview(self, copy_plan: CopyPlan) -> Report:
         """Return the report of a dry run, with every risk for which the copy would ask. Raises Failure."""
-        prompt, advice = self._risks.prompt(self._risks.search_targets(copy_plan, earlier))
-        copy_plan = copy_plan._replace(warnings=list(dict.fromkeys([*self._risks.warnings, *prompt.lines])))
-        report = Report(join_lines((*lines, *copy_plan.warnings)), render.data(copy_plan, None))
-        if prompt.lines and not prompt.yes:
-            return report._replace(advice=f"{render.NEEDS_CONFIRMATION} {advice}")
-        return report
+        copy_plan = copy_plan._replace(warnings=[*copy_plan.warnings, *self._risks.related_copies()])
+        text = join_lines((*render.plan_lines(copy_plan, dry_run=True), *copy_plan.warnings))
+        advice = self._risks.missing_options
+        return Report(text, render.data(copy_plan, None), advice=advice and f"{render.NEEDS_CONFIRMATION} {advice}")
+
+    def _created_before_restart(self, run_journal: RunJournal) -> frozenset[str]:
+        if self._request.restart:
+            # --restart also replaces a journal that cannot be read.
+            with suppress(Failure):
+                if discarded := load_state(run_journal):
+                    return discarded.history.created_topics
+        return frozenset()
+
+    def _complete_move(
+        self, report: Report, state: CopyState, groups: GroupMove, creator: TargetCreator, run_journal: RunJournal
+    ) -> Report:
+        """Move the groups after the copy. Once all have moved, the targets take over from their sources."""
+        from kcli.copying.render_groups import with_groups
+
+        results = groups.commit(state)
+        history = state.history._replace(moved_groups=groups.moved_groups)
+        errors = list[str]()
+        if not any(result.problem for result in results):
+            failed = creator.restore_timestamps(history.created_topics, self._risks.warn)
+            history = history._replace(created_topics=frozenset(failed))
+            errors += failed.values()
+        if history != state.history:
+            try:
+                run_journal.save(journal.to_document(state._replace(history=history)))
+            except Failure as failure:
+                errors.append(suggestions.failure_text(failure))
+        report = with_groups(report, results, dry_run=False, warnings=self._risks.warnings, errors=errors)
+        return report._replace(advice=groups.undo_advice or report.advice)
 
     def _late_records(self, cuts: Sequence[Cut]) -> list[LateRecords]:
         """Find the late records behind --until, and warn of them unless the result reports them as a failure."""
@@ -122,59 +156,31 @@ class _CopyRun:
         if request.groups:
             if lines := self._clusters.source.open_transactions(self._clusters.partitions):
                 self._risks.note_loss("\n".join([*lines, render.CUTOVER_LEAVES_RECORDS]))
-        elif not request.follow and (request.bounds.until_ms, request.bounds.until_offset) == (None, None):
+        elif not (request.follow or request.has_end):
             for warning in self._clusters.source.open_transactions(self._clusters.partitions):
                 self._risks.warn(warning)
 
     def _plan_groups(self, copy_plan: CopyPlan, earlier: CopyState | None) -> GroupMove:
         """Check that the groups can follow the copy. Raises Failure."""
         # Most copies move no groups.
-        from kcli.copying.group_move import GroupMove, check_routes, require_readable
-        from kcli.copying.positions import PositionFinder
+        from kcli.copying.group_move import GroupMove
 
-        request = self._request
-        check_routes(copy_plan.routes.values(), self._router.topics_with_new_keys)
-        with request.target.named_in_failures():
-            require_readable(self._clusters.target_admin, self._clusters.targets.topics)
-        finder = PositionFinder(
-            self._clusters.source,
-            self._clusters.target,
-            request.target,
-            names=request.names,
-            source_configs={name: self._clusters.sources.config_values(name) for name in request.names},
-            target_configs=self._clusters.target_configs,
-            filter=request.filter,
-            changes_ids=request.registers_schemas,
-            rate=request.rate,
-        )
-        groups = GroupMove(
-            request.groups,
-            self._clusters.partitions,
-            self._clusters.source_admin,
-            self._clusters.target_admin,
-            finder,
-            may_skip=request.yes,
-        )
-        if not request.dry_run:
-            groups.require_inactive()
-        for sentence in groups.overwritten_offsets(earlier) + groups.skipped_older_records(
-            earlier, self._clusters.targets.topics
-        ):
-            self._risks.note_loss(sentence)
+        groups = GroupMove(self._request, self._clusters, self._risks, copy_plan, earlier, self._router.moves_keys)
+        groups.check()
         return groups
 
-    def _with_target_starts(self, state: CopyState, copy_plan: CopyPlan) -> CopyState:
+    def _with_target_starts(self, history: CopyHistory, copy_plan: CopyPlan) -> CopyHistory:
         """Note where the copies begin in the target partitions that no earlier run has known. Raises Failure."""
+        selected = self._request.partitions
         partitions = {
             TopicPartition(route.target, partition)
-            for topic, partition in self._clusters.partitions
-            if not (route := copy_plan.routes[topic]).by_key
+            for route in copy_plan.routes.values()
+            for partition in range(route.target_partitions)
+            if route.by_key or route.moves_new_keys or not selected or partition in selected
         }
         with self._request.target.named_in_failures():
-            ends = self._clusters.target.offsets(
-                dict.fromkeys(sorted(partitions - state.history.targets.keys()), LATEST)
-            )
-        return state._replace(history=state.history.with_starts(ends))
+            ends = self._clusters.target.offsets(dict.fromkeys(sorted(partitions - history.targets.keys()), LATEST))
+        return history.with_starts(ends)
 
     def _plan_schemas(self, copy_plan: CopyPlan) -> SchemaPlan:
         # HTTP is slow to import.
@@ -194,23 +200,6 @@ class _CopyRun:
         )
         return SchemaPlan(schema_request, self._clusters.source, copy_plan.ranges, self._risks.warn)
 
-    def _plan_creations(self) -> dict[str, topics.Creation]:
-        """Plan the missing target topics, by name. A target with several sources is modeled on the first source."""
-        creations: dict[str, topics.Creation] = {}
-        sources = self._clusters.sources
-        moves = factors.read_moves(self._clusters.source_admin, sources.topics.values()) if self._request.create else {}
-        with self._request.target.named_in_failures():
-            for source, name in self._request.names.items():
-                if name in self._clusters.targets.topics or name in creations:
-                    continue
-                if not self._request.create:
-                    raise topics.missing_target(self._clusters.target_admin, name)
-                factor = factors.partition_factors(self._clusters.sources.topics[source], moves)[0]
-                creations[name] = topics.plan_creation(
-                    self._clusters.target_admin, self._clusters.sources, source, name, factor
-                )
-        return creations
-
     def _open_journal(self) -> RunJournal:
         """Return the copy's journal, and lock it unless this is a dry run. All target topics must exist."""
         targets = set(self._request.names.values())
@@ -222,7 +211,11 @@ class _CopyRun:
         return run_journal
 
     def _plan(
-        self, creations: Mapping[str, topics.Creation], earlier: CopyState | None, ranges: Sequence[OffsetRange]
+        self,
+        creations: Mapping[str, Creation],
+        earlier: CopyState | None,
+        ranges: Sequence[OffsetRange],
+        started_ms: int,
     ) -> CopyPlan:
         request = self._request
         source = self._clusters.source
@@ -249,6 +242,7 @@ class _CopyRun:
             request.target.connection.description if request.target.label else None,
             new_topics,
             ranges,
+            started_ms if request.bounds.until_ms is None else min(started_ms, request.bounds.until_ms),
             total(sizes.values()),
             is_filtered=not request.filter.selects_all,
             is_resumed=earlier is not None and not earlier.is_complete,

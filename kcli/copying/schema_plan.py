@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from kcli.client.pipeline.decoding import Corrupt
+from kcli.client.pipeline.decoding import Corrupt, FetchedBatch
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import packing, render, schema_ids
 from kcli.copying.registries import SchemaCheck, SchemasDiffer, SchemaTransfer, SourceSchemas
@@ -21,7 +21,7 @@ from kcli.records.serialization.decoder import RecordDecoder
 from kcli.records.serialization.formats import Format
 from kcli_protocol.records.batch import Record
 
-# Bytes to search for schemas before the copy: SEARCHED if every round is checked anyway, SAMPLED for a mere warning.
+# Bytes to search for schemas before the copy: SEARCHED if every round is checked anyway, SAMPLED otherwise.
 SEARCHED_BYTES = 16 << 20
 SAMPLED_BYTES = 1 << 18
 LAST_OFFSETS = 10
@@ -76,7 +76,7 @@ class SchemaPlan:
         if self._registry is not None and target is not None:
             self._plan_check(self._registry, target)
         elif self._registry is not None or target is not None:
-            self._warn_of_unknown_registry()
+            self._plan_without_comparison()
 
     @property
     def registered_count(self) -> int | None:
@@ -150,13 +150,31 @@ class SchemaPlan:
             self._warn(render.not_compared(failure.message))
         self.translate = None if is_shared else check.translate
 
-    def _warn_of_unknown_registry(self) -> None:
-        self._filter = RecordFilter()
-        parts = [part for part in (KEY, VALUE) if not self._decoder.is_without_schema(part)]
-        for topic, record in self._records(self._ranges, SAMPLED_BYTES):
-            if any(schema_ids.frame_of(record, part) for part in parts):
-                self._warn(render.registry_unknown(topic, "source" if self._registry is None else "target"))
-                return
+    def _plan_without_comparison(self) -> None:
+        """Reject the records with schema ids, since only one side has a registry with which to check them."""
+        if self._registry is not None:
+            self._source_schemas = SourceSchemas(self._registry, self._decoder, lambda text: None)
+        for ranges in (self._ranges, _last_offsets(self._ranges)):
+            for topic, record in self._records(ranges, SEARCHED_BYTES):
+                self._reject_schema_id(topic, record)
+        self.translate = self._reject_schema_ids
+
+    def _reject_schema_ids(self, batch: FetchedBatch, selected: list[Record] | None) -> None:
+        for record in records_with_schemas(batch) if selected is None else selected:
+            self._reject_schema_id(batch.topic, record)
+
+    def _reject_schema_id(self, topic: str, record: Record) -> None:
+        if self._source_schemas:
+            try:
+                has_id = any(self._source_schemas.named_by(topic, record))
+            except Failure as failure:
+                raise ConfigurationError(render.not_compared(failure.message), render.WITHOUT_COMPARISON) from failure
+        else:
+            parts = (part for part in (KEY, VALUE) if not self._decoder.is_without_schema(part))
+            has_id = any(schema_ids.frame_of(record, part) for part in parts)
+        if has_id:
+            side = "target" if self._source_schemas else "source"
+            raise ConfigurationError(render.registry_unknown(topic, side), render.WITHOUT_REGISTRY)
 
     def _uses(self, schemas: SourceSchemas, ranges: Sequence[OffsetRange], limit: int) -> list[SchemaUse]:
         records = self._records(ranges, limit)

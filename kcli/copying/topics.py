@@ -1,26 +1,22 @@
-"""The topics of a copy: inspecting source and target beforehand, creating targets, and checking them afterwards."""
+"""The topics of a copy: inspecting source and target beforehand, and checking the targets afterwards."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from typing import NamedTuple
 
 from kcli.client.admin import Admin
 from kcli.client.consumer.truncation import LogTruncated, OlderLeader
-from kcli.client.model import ConfigEntry, ConfigResource, CreatedTopic, NewTopic, Topic, TopicPartition
+from kcli.client.model import ConfigEntry, ConfigResource, Topic, TopicPartition
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import inherited_retention, plan, render
 from kcli.copying.journal import CopyState
 from kcli.copying.plan import Route
-from kcli.errors import BrokerError, Failure
+from kcli.errors import BrokerError
 from kcli.records.ranges import key_hash
 from kcli.records.ranges.offset_range import OffsetRange
-from kcli.records.ranges.source import RangeSource, UnknownTopic
-from kcli.topics.lookup import suggest_topic
+from kcli.records.ranges.source import RangeSource
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST
-
-CREATION_MS = 30_000.0  # until every broker knows a new topic
-RETRY_MS = 100.0
 
 
 class ClusterTopics(NamedTuple):
@@ -36,18 +32,6 @@ class ClusterTopics(NamedTuple):
 
     def config_values(self, topic: str) -> dict[str, str | None]:
         return {config.name: config.value for config in self.configs.get(topic, ())}
-
-
-class Creation(NamedTuple):
-    """A target topic to create, with all the configs that it will have as far as they are known, and warnings.
-
-    source  the topic on which it is modeled
-    """
-
-    topic: NewTopic
-    configs: Mapping[str, str | None]
-    warnings: Sequence[str]
-    source: str
 
 
 def describe(admin: Admin, names: Collection[str]) -> ClusterTopics:
@@ -66,48 +50,6 @@ def describe_targets(admin: Admin, names: Collection[str]) -> ClusterTopics:
     targets = describe(admin, names)
     configs, unread_brokers = inherited_retention.of_targets(admin, targets.topics, targets.configs)
     return targets._replace(configs=configs, unread_brokers=unread_brokers)
-
-
-def missing_target(admin: Admin, name: str) -> Failure:
-    suggestion = suggest_topic(admin, name)
-    return Failure(f"Topic {name} does not exist", " ".join(filter(None, (suggestion, "To create it, add --create."))))
-
-
-def plan_creation(admin: Admin, sources: ClusterTopics, source: str, name: str, factor: int | None = None) -> Creation:
-    """Plan a topic like `source`, keeping only the configs that the target cluster accepts. Raises BrokerError."""
-
-    def validate(configs: Mapping[str, str]) -> CreatedTopic | BrokerError:
-        return admin.create_topics([topic._replace(configs=configs)], validate_only=True)[0]
-
-    config_values = sources.configs.get(source, ())
-    warnings = []
-    brokers = [broker.id for broker in admin.describe_cluster().brokers]
-    topic = plan.new_topic(name, sources.topics[source], config_values, len(brokers), factor)
-    plain = validate({})
-    if isinstance(plain, BrokerError):
-        raise BrokerError(plain.code, f"Cannot create topic {name}: {plain.message}")
-    defaults = inherited_retention.of_new_topic(admin, brokers, plain.configs)
-    configs = {**topic.configs, **plan.needed_overrides(config_values, defaults)}
-    if isinstance(validate(configs), BrokerError):
-        rejected = [config for config, value in configs.items() if isinstance(validate({config: value}), BrokerError)]
-        configs = {config: value for config, value in configs.items() if config not in rejected}
-        warnings += [render.configs_left_out(name, rejected)] if rejected else []
-    return Creation(topic._replace(configs=configs), {**plain.configs, **configs}, warnings, source)
-
-
-def create(admin: Admin, cluster: RangeSource, topics: Sequence[NewTopic]) -> None:
-    """Create topics, and wait until they appear in the metadata of `cluster`. Raises Failure."""
-    for result in admin.create_topics(topics):
-        if isinstance(result, BrokerError):
-            raise result
-    names = [topic.name for topic in topics]
-    deadline_ms = cluster.network.now_ms() + CREATION_MS
-    while cluster.network.now_ms() < deadline_ms:
-        with suppress(UnknownTopic):
-            cluster.partitions(names)
-            return
-        cluster.network.poll(RETRY_MS)
-    cluster.partitions(names)
 
 
 @contextmanager

@@ -8,7 +8,7 @@ from kcli.client.pipeline.stop_signals import Stopped, stop_on_signals
 from kcli.command_line import suggestions
 from kcli.copying import plan, render, topics
 from kcli.copying.clusters import CopyClusters
-from kcli.copying.copier import Copier, CopiesDiffer, CopyTask, Sides
+from kcli.copying.copier import Copier, CopiesDiffer, CopyTask, RivalCopy, Sides
 from kcli.copying.journal import CopyState
 from kcli.copying.render import CopyPlan, CopyResult
 from kcli.copying.request import CopyRequest
@@ -61,6 +61,8 @@ class Transfer:
             rate=request.rate,
             verify=request.verify,
             check_sizes=self._retention.check_sizes,
+            ranges_ms=copy_plan.ranges_ms,
+            target_ends=None if request.allows_duplicates else self._risks.target_ends,
             translate=schemas.translate if schemas else None,
         )
         clusters = self._clusters
@@ -135,6 +137,8 @@ def _advice_after(failure: Failure | None, *, is_restart: bool) -> str | None:
     """Return advice on how to continue an incomplete copy, or None if the failure already has such advice."""
     if isinstance(failure, ClusterChanged | Replaced | UnknownTopic):
         return render.NEW_COPY
+    if isinstance(failure, RivalCopy):
+        return render.AFTER_RIVAL
     if isinstance(failure, CopiesDiffer):
         return render.AFTER_DIFFERENCES
     return (

@@ -181,15 +181,14 @@ def test_copy_repartitions_by_key_like_the_murmur2_partitioner(broker, copy) -> 
     ]
 
 
-@pytest.mark.parametrize("option", ["--allow-duplicates", "--yes"])
-def test_repeating_a_copy_without_its_journal_requires_a_confirmation(broker, copy, kcli, option) -> None:
+def test_repeating_a_copy_without_its_journal_requires_a_confirmation(broker, copy, kcli) -> None:
     source = create_topic(broker.bootstrap)
     produce(broker.bootstrap, source, VALUES)
     copy(f"{source} --to-prefix copy- --create")
-    out, err, code = kcli(f"copy {source} --to-prefix copy- --last 5")
+    out, err, code = kcli(f"copy {source} --to-prefix copy- --last 5 --yes")
     assert (out, code) == ("", 1)
     assert err.startswith(f"copy-{source} already has a record that would be copied")
-    assert copy(f"{source} --to-prefix copy- --last 5 {option}")["result"]["records"] == 5
+    assert copy(f"{source} --to-prefix copy- --last 5 --allow-duplicates")["result"]["records"] == 5
 
 
 def test_a_topic_is_not_copied_onto_itself_through_another_address(broker, kcli) -> None:
@@ -486,9 +485,9 @@ def test_a_dry_run_of_a_large_copy_says_that_it_skips_the_comparison(broker, tmp
         produce(broker.bootstrap, topic, VALUES)
     words = ["copy", source, "--to-topic", target, "--dry-run", "--bootstrap-server", broker.bootstrap]
     notice = b"a dry run does not read more than 100 bytes"
-    assert notice in in_process.kcli(words, b"", tmp_path).stdout
-    confirmed = in_process.kcli([*words, "--yes"], b"", tmp_path)
-    assert (confirmed.returncode, notice in confirmed.stdout) == (0, False)
+    assert notice in in_process.kcli([*words, "--yes"], b"", tmp_path).stdout
+    allowed = in_process.kcli([*words, "--allow-duplicates"], b"", tmp_path)
+    assert (allowed.returncode, notice in allowed.stdout) == (0, False)
 
 
 def test_a_corrected_key_format_starts_a_new_copy(broker, copy) -> None:

@@ -128,11 +128,11 @@ def test_a_cutover_with_other_topics_or_options_is_told_those_of_the_first_copy(
 
 def test_overwriting_the_offsets_of_a_group_needs_a_confirmation(broker, copy, kcli) -> None:
     source = consumed_topic(broker, 7)
-    line = f"{source} --to-prefix new- --create --groups {source}"
-    copy(line)
+    copy(f"{source} --to-prefix new- --create")
+    line = f"{source} --to-prefix new- --groups {source}"
     commit(broker, source, f"new-{source}", {0: 9})
     _, err, code = kcli(f"copy {line} --allow-duplicates")
-    assert (code, f"already has offsets in new-{source}-0 of the target" in err) == (1, True)
+    assert (code, f"may have skipped its backlog: new-{source}-0" in err) == (1, True)
     assert committed(broker, source, f"new-{source}") == {0: 9}
     out, err, _ = kcli(f"copy {line} --yes")
     assert out.endswith(f"Moved group {source} in 1 partition, with a backlog of 293 records.\n")
@@ -155,7 +155,7 @@ def test_a_group_that_has_read_on_in_the_source_is_moved_again_only_with_a_confi
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        ("--to-topic {0}-wide --groups {0}", "so keys move to other partitions"),
+        ("--to-topic {0}-wide --groups {0}", "let the group consume the source to its end"),
         ("{0}-other --to-topic {0}-all --create --groups {0}", "the records of several topics are mixed"),
         ("--to-topic {0}-other --groups {0},{0}x", "Did you mean"),
         ("--to-topic {0}-other --groups {0},{0}-other", "has no committed offsets in"),
@@ -343,24 +343,19 @@ def test_offsets_that_groups_commit_during_the_copy_are_followed_but_not_overwri
     assert [committed(broker, group, target) for group in (source, other)] == [{0: 303}, {0: 1}]
 
 
-@pytest.mark.parametrize("others", [0, 1])
-def test_a_group_follows_a_copy_that_version_2_0_has_begun(broker, copy, tmp_path, others: int) -> None:
-    source = consumed_topic(broker, 120)
-    target = create_topic(broker.bootstrap, message_timestamp_type="LogAppendTime")
-    produce(broker.bootstrap, target, [b"its own"] * others)
-    copy(f"{source} --to-topic {target}")
+def test_a_copy_that_version_2_0_has_begun_resumes_but_no_group_follows_it(broker, copy, kcli, tmp_path) -> None:
+    source, target = consumed_topic(broker, 120), create_topic(broker.bootstrap)
+    line = f"{source} --to-topic {target}"
+    copy(line)
     (path,) = tmp_path.rglob("copy/*.json")
     document = json.loads(path.read_text())
-    del document["history"]
+    del document["history"], document["caughtUpMs"]
     path.write_text(json.dumps(document))
     produce(broker.bootstrap, source, [b"later"])
-    line = f"{source} --to-topic {target} --groups {source}"
-    if others:
-        assert f"see {target}-0 at offset 0." in copy(line, exit_code=1)["failed"][0]
-        assert committed(broker, source, target) == {}
-        line += " --yes"
-    copy(line)
-    assert committed(broker, source, target) == {0: 120 + others}
+    for new_records in (1, 0):
+        _, err, code = kcli(f"copy {line} --groups {source} --yes")
+        assert (code, "kcli 2.0.0 or older began it" in err) == (1, True)
+        assert copy(line)["result"]["records"] == new_records
 
 
 @pytest.mark.long
@@ -461,7 +456,7 @@ def test_groups_read_each_remaining_record_once_after_kills(broker, copy, kcli, 
     rng = Random(seed)
     source, target = (create_topic(broker.bootstrap, partitions=2) for _ in range(2))
     is_filtered = seed % 2 == 0
-    line = f"{source} --to-topic {target} {'--grep same' if is_filtered else ''}"
+    line = f"{source} --to-topic {target} --allow-duplicates {'--grep same' if is_filtered else ''}"
     application = KeyedApplication(broker.bootstrap, source)
     other_offsets = [set[int](), set[int]()]
     for _ in range(3):

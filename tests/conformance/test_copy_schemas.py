@@ -164,6 +164,19 @@ def test_a_copy_without_schemas_succeeds_if_the_ids_mean_the_same_in_both_regist
     assert target.decoded(topic) == [(None, {"count": 3}), (None, b"text")]
 
 
+def test_schema_ids_that_only_one_registry_knows_need_keep_schema_ids(source, target, copy, tmp_path) -> None:
+    topic, binary = (create_topic(source.bootstrap) for _ in range(2))
+    schema_id = source.registry.register(f"{topic}-value", avro("Lone", count="int"))
+    produce(source.bootstrap, topic, [framing.prefix(schema_id) + b"\2"])
+    produce(source.bootstrap, binary, [(1 << 40).to_bytes(8)])
+    (tmp_path / "plain.properties").write_text("schema.registry.url=")
+    without_target = f"--to-config {tmp_path / 'plain.properties'}"
+    for options in (without_target, "--command-property schema.registry.url="):
+        assert "add --keep-schema-ids" in copy(f"{topic} {options} --yes", 1)
+    assert copy(f"{topic} {without_target} --keep-schema-ids")["result"]["records"] == 1
+    assert copy(f"{binary} {without_target}")["result"]["records"] == 1, "the source's registry lacks that ID"
+
+
 def test_a_copy_that_needs_the_source_registry_fails_without_it(source, target, copy) -> None:
     topic = create_topic(source.bootstrap)
     schema_id = source.registry.register(f"{topic}-value", avro("Unreachable", count="int"))
@@ -232,7 +245,7 @@ def test_keys_with_a_new_id_stay_in_the_partitions_that_their_application_has_ch
 
 
 @pytest.mark.long
-def test_groups_follow_records_with_new_schema_ids_unless_their_keys_move(source, target, copy) -> None:
+def test_groups_follow_records_with_new_schema_ids_and_without_a_backlog_if_keys_move(source, target, copy) -> None:
     plain, keyed = (create_topic(source.bootstrap, partitions=2) for _ in range(2))
     prefix = framing.prefix(source.registry.register(f"{plain}-value", avro("Count", count="int")))
     produce(source.bootstrap, plain, [prefix + b"\2"] * 5)
@@ -241,9 +254,15 @@ def test_groups_follow_records_with_new_schema_ids_unless_their_keys_move(source
         offsets = [confluent_kafka.TopicPartition(topic, 0, 3) for topic in (plain, keyed)]
         consumer.commit(offsets=offsets, asynchronous=False)
     assert copy(f"{plain} --schemas --groups {plain}")["groups"][0]["partitions"][0]["targetOffset"] == 3
-    assert "get another schema ID, and move to other partitions" in copy(f"{keyed} --schemas --groups {plain}", 1)
+    assert "Keys move to other partitions" in copy(f"{keyed} --schemas --groups {plain}", 1)
     copy(f"{keyed} --schemas")
-    assert "get another schema ID, and move to other partitions" in copy(f"{keyed} --schemas --groups {plain}", 1)
+    assert "Keys move to other partitions" in copy(f"{keyed} --schemas --groups {plain}", 1)
+    with librdkafka_consumer(source.bootstrap, {"group.id": plain}) as consumer:
+        ends = [len(consume(source.bootstrap, keyed, partition=partition)) for partition in range(2)]
+        offsets = [confluent_kafka.TopicPartition(keyed, *item) for item in enumerate(ends)]
+        consumer.commit(offsets=offsets, asynchronous=False)
+    (group,) = copy(f"{keyed} --schemas --groups {plain}")["groups"]
+    assert sum(row["offset"] for row in group["targetPartitions"]) == 60
 
 
 @pytest.mark.long

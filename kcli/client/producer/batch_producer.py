@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.pipeline.client_configs import ProducerConfig
-from kcli.client.pipeline.decoding import decompress_records
+from kcli.client.pipeline.decoding import check_timestamps, own_records
 from kcli.client.pipeline.encoding import Batch
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partition_queue import TOO_LARGE, PartitionQueue, QueuedBatch
@@ -135,7 +135,7 @@ def _reasons(batch: Batch, result: ProduceResult) -> dict[int, str]:
     """
     reason = result.message or error_message(result.error)
     try:
-        decompress_records(batch.codec, batch.body)
+        check_timestamps(own_records(batch))
     except Failure as failure:
         # A batch that was passed on as it is may be corrupt or too large, and cannot be divided then.
         return dict.fromkeys(range(batch.count), failure.message)

@@ -31,7 +31,7 @@ class Arrived:
     batches      the write's batches, each with the index of its first record in the write
     count        how many records have arrived, even if compaction has since removed some
     next_number  the producer id, epoch and sequence number with which the write continues
-    has_others   whether other producers have written since the write began
+    others       the batches that other producers have written since the write began
     is_known     False if retention has deleted records that may have been the last ones of the write
     """
 
@@ -39,7 +39,7 @@ class Arrived:
         self.batches: list[tuple[int, FetchedBatch]] = []
         self.count = 0
         self.next_number: Number = start.producer_id, start.epoch, start.sequence
-        self.has_others = False
+        self.others: list[FetchedBatch] = []
         self.is_known = True
 
     def add(self, batch: FetchedBatch) -> None:
@@ -47,7 +47,7 @@ class Arrived:
         head = batch.head
         (producer_id, epoch, sequence) = self.next_number
         if head.producer_id != producer_id:
-            self.has_others = True
+            self.others.append(batch)
             return
         # If the broker has forgotten a producer, its sequence restarts at 0 in the next epoch.
         index = self.count + (head.base_sequence - (sequence if head.producer_epoch == epoch else 0) & MAX_SEQUENCE)

@@ -395,8 +395,8 @@ KEEPING_DATA = (
     GuardBug(
         name="a-copy-accepts-its-losses",
         file="kcli/copying/risks.py",
-        old="losses = [*self._losses, ",
-        new="losses = [",
+        old="lacks_yes = bool(self._losses) and not self._request.yes",
+        new="lacks_yes = False",
         harm="the target's retention deletes the copy",
         tests=("tests/conformance/test_copy.py::test_a_copy_into_a_shorter_retention_needs_a_confirmation",),
     ),
@@ -419,7 +419,7 @@ KEEPING_DATA = (
     GuardBug(
         name="a-moved-group-skips-other-producers",
         file="kcli/copying/group_move.py",
-        old="if self._may_skip:",
+        old="if self._request.yes:",
         new="if True:",
         harm="a group never reads what others have written to the target",
         tests=(
@@ -429,9 +429,9 @@ KEEPING_DATA = (
     ),
     GuardBug(
         name="a-group-with-members-is-moved",
-        file="kcli/copying/run.py",
-        old="groups.require_inactive()",
-        new="pass",
+        file="kcli/copying/group_move.py",
+        old="self._active = _active_groups(active_sides, self._pending)",
+        new="self._active = {}",
         harm="a cutover begins while the consumers still read the source",
         tests=("tests/conformance/test_copy_groups.py::test_groups_leave_a_read_only_cluster_only_without_members",),
     ),

@@ -1,5 +1,6 @@
 """Committed offsets are translated by pairing originals with their copies. A wrong position is never returned."""
 
+import tracemalloc
 from collections.abc import Sequence
 from random import Random
 from typing import NamedTuple
@@ -82,6 +83,16 @@ def test_only_the_backlog_and_one_more_record_are_read() -> None:
     stored = (Stored(offset, offset, None, True) for offset in reversed(range(100)))
     assert translate([98], originals, stored, Extent(0, 100, 0, 0, True, False)) == {98: Position(98, 2)}
     assert (next(originals).offset, next(stored).offset) == (96, 96)
+
+
+def test_the_copies_of_deleted_records_are_counted_without_keeping_them() -> None:
+    count = 20_000
+    stored = (Stored(offset, offset, None, offset != 5) for offset in reversed(range(count + 1)))
+    tracemalloc.start()
+    positions = translate([3, 10], [], stored, Extent(0, count, count, 0, False, False))
+    peak = tracemalloc.get_traced_memory()[1]
+    tracemalloc.stop()
+    assert (positions, peak < 8 * count) == ({3: (3, count - 3), 10: (11, count - 10)}, True)
 
 
 class Written(NamedTuple):

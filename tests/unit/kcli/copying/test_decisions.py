@@ -354,3 +354,41 @@ def test_a_record_and_its_copy_are_equal_without_their_schema_ids() -> None:
         return schema_ids.without_ids(Record(0, 0, framing.prefix(key_id) + b"k", payload, (header,)))
 
     assert record(1, "a", b"v") == record(2, "b", b"v") != record(2, "b", b"w")
+
+
+def overrides(values: dict[str, str]) -> list[ConfigEntry]:
+    return [ConfigEntry(name, value, plan.OVERRIDE) for name, value in values.items()]
+
+
+def test_a_config_differs_unless_it_is_a_default_that_the_target_does_not_report() -> None:
+    defaults = [ConfigEntry(name, "1", "DEFAULT_CONFIG") for name in ("equal", "other", "unknown")]
+    source = [*defaults, *overrides({"remote.storage.enable": "true"})]
+    differences = plan.config_differences(source, {"equal": "1", "other": "2"})
+    assert differences == {"other": ("1", "2"), "remote.storage.enable": ("true", None)}
+
+
+def test_the_timestamp_limit_of_an_older_kafka_is_restored_in_both_directions() -> None:
+    source = overrides({plan.TIMESTAMP_TYPE: plan.CREATE_TIME, plan.DIFFERENCE_MAX: "5", "retention.ms": "1"})
+    target = {plan.TIMESTAMP_TYPE: plan.CREATE_TIME, plan.BEFORE_MAX: plan.NO_LIMIT, plan.AFTER_MAX: "3600000"}
+    assert plan.timestamp_configs(source, target) == {plan.BEFORE_MAX: "5", plan.AFTER_MAX: "5"}
+
+
+@pytest.mark.parametrize(
+    ("configs", "hours", "expected"),
+    [
+        ({"cleanup.policy": "compact"}, 26, False),
+        ({"cleanup.policy": "compact"}, 27, True),
+        ({"cleanup.policy": "compact,delete", "delete.retention.ms": "3600000"}, 2, True),
+        ({"cleanup.policy": "delete"}, 99, False),
+        ({}, 27, True),
+    ],
+)
+def test_tombstones_outlast_the_pause_of_a_daily_copy(configs, hours: int, expected: bool) -> None:
+    assert plan.tombstones_may_have_expired(configs, hours * 3_600_000) == expected
+
+
+def test_a_batch_whose_timestamp_overflows_is_listed_as_corrupt() -> None:
+    data = bytearray(build([Record(0, 0, None, b"first"), Record(1, 5, None, b"second")]))
+    data[27:35] = ((1 << 63) - 1).to_bytes(8)  # the base timestamp
+    result = pack([fetched(bytes(data))], SAME, RecordFilter())
+    assert (result.batches, [left.offsets for left in result.unreadable]) == ({}, [("a", 0, 0, 2)])

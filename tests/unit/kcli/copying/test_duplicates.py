@@ -1,4 +1,4 @@
-"""A copy without a journal compares all its records with the target, or says that it cannot."""
+"""A copy compares all its records with the target, or says that it cannot."""
 
 from collections.abc import Sequence
 from random import Random
@@ -8,7 +8,7 @@ import pytest
 from kcli.client.connection import Connection
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import duplicates, render
-from kcli.copying.duplicates import DuplicateSearch, Findings, HashTable, TargetIndex
+from kcli.copying.duplicates import DuplicateSearch, Findings, HashTable, Limit, TargetIndex
 from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.serialization import framing
@@ -17,7 +17,7 @@ from kcli_protocol.records.build import build
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.fake_brokers.open_ranges import opened
 
-COPIED = Findings(render.has_copies("to"))
+COPIED = Findings(has_duplicates=True)
 
 
 def record(timestamp: int, value: bytes | None = b"v", key: bytes | None = None, offset: int = 0) -> Record:
@@ -55,21 +55,38 @@ def test_the_copy_of_a_late_record_is_found_before_newer_records(late_ms: int) -
 
 
 def test_too_many_records_cannot_rule_out_duplicates_but_older_ones_are_not_read(monkeypatch) -> None:
-    monkeypatch.setattr(duplicates, "MAX_BYTES", 3 * len(build([record(1)])))
+    limit = Limit(bytes=3 * len(build([record(1)])), records=100)
+    monkeypatch.setattr(duplicates, "PLAIN_LIMIT", limit)
     present = [record(timestamp) for timestamp in range(10)]
     assert search([record(7, b"new")], present) == Findings()
-    reason = render.too_much_to_compare(duplicates.MAX_BYTES)
-    unknown = Findings(render.may_have_copies("to", reason), render.may_have_newer_values("to", reason))
-    assert search([record(6, b"new")], present) == unknown._replace(newer_values=None)
-    assert search([record(6, b"new")], present, is_compacted=True) == unknown
-    assert search([record(6, b"new")], present, is_compacted=True, allows_duplicates=True) == (None, unknown[1])
-    assert search([record(6, b"new")], present, allows_duplicates=True) == Findings()
+    assert search([record(6, b"new")], present) == Findings(obstacle=render.too_much_to_compare(*limit))
+
+
+def test_only_the_beginning_of_a_target_with_too_many_records_is_compared(monkeypatch) -> None:
+    limit = Limit(bytes=1 << 20, records=5)
+    monkeypatch.setattr(duplicates, "COMPACTED_LIMIT", limit)
+    monkeypatch.setattr(duplicates, "BEGINNING", limit._replace(records=2))
+    present = [record(1, b"%d" % number) for number in range(10)]
+    unknown = Findings(obstacle=render.too_much_to_compare(*limit))
+    assert search(present[2:], present, is_compacted=True) == unknown
+    assert search(present, present, is_compacted=True) == unknown._replace(has_duplicates=True)
+
+
+def test_with_a_journal_little_of_either_side_is_compared_unless_values_can_be_replaced(monkeypatch) -> None:
+    limit = Limit(bytes=1 << 20, records=3)
+    monkeypatch.setattr(duplicates, "JOURNAL_LIMIT", limit)
+    originals = [record(1, b"%d" % number) for number in range(10)]
+    unknown = Findings(obstacle=render.too_much_to_compare(*limit))
+    assert search(originals, originals[2:3], has_journal=True) == COPIED
+    assert search(originals, originals[9:], has_journal=True) == unknown
+    assert search([record(1)], originals, has_journal=True) == unknown
+    assert search(originals, originals[9:], has_journal=True, is_compacted=True) == COPIED
 
 
 def test_a_duplicate_does_not_hide_a_newer_value_after_it() -> None:
     originals = [record(1, b"same", b"ann"), record(2, b"old", b"bob")]
     present = [record(1, b"same", b"ann"), record(3, b"new", b"bob")]
-    assert search(originals, present, is_compacted=True) == (COPIED.duplicates, render.has_newer_values("to", 1))
+    assert search(originals, present, is_compacted=True) == COPIED._replace(replaced_keys=1)
     assert search(originals, present) == COPIED
 
 
@@ -80,7 +97,7 @@ def test_a_corrupt_batch_of_the_target_may_hide_duplicates(has_valid_crc: bool) 
     if has_valid_crc:
         data[CRC_FROM - 4 : CRC_FROM] = crc32c(data[CRC_FROM:]).to_bytes(4)
     findings = search([record(-1, b"new")], [bytes(data)])
-    assert findings == Findings(render.may_have_copies("to", render.TARGET_CORRUPT))
+    assert findings == Findings(obstacle=render.TARGET_CORRUPT)
 
 
 def test_the_search_ends_at_the_first_duplicate() -> None:
@@ -149,4 +166,3 @@ def test_a_hash_table_behaves_like_a_dict() -> None:
         expected[key] = [rng.randrange(-9, 9), rng.randrange(9)]
         table.put(key, expected[key])
     assert {key: list(table[key]) for key in keys if key in table} == expected
-    assert table.size == 24 * len(expected)

@@ -8,6 +8,7 @@ import pytest
 from kcli.client.model import TopicPartition
 from kcli.client.producer.partitioner import partitions_by_key
 from kcli.copying import journal, placement
+from kcli.copying.history import CopyHistory
 from kcli.copying.plan import RangeEnds, Route
 from kcli.errors import ConfigurationError
 from kcli.records.ranges.key_hash import recognize
@@ -109,7 +110,19 @@ def test_any_earlier_record_may_be_a_copy_if_a_journal_has_no_history() -> None:
     writes = [["b", 0, 1, 0, 5, 5, 2, 0], ["b", 1, 1, 0, 0, 3, 2, 0]]
     fields = {"round": JOURNAL_OF_2_0["round"] | {"writes": writes}, "left": [[["a", 0, 2, 3], "too large"]]}
     history = journal.history_of(journal.from_document(JOURNAL_OF_2_0 | fields))
-    assert history == ((("a", 0, 0, 5),), (("a", 0, 2, 3),), {1}, {("b", 0): (0, 0, 5), ("b", 1): (3, 0, 0)})
+    assert history == CopyHistory(producer_ids={1}, targets={("b", 0): (0, 0, 5), ("b", 1): (3, 0, 0)})
+
+
+def test_a_journal_of_3_0_has_not_counted_the_copies_in_another_partition_count() -> None:
+    document = COMPLETE_JOURNAL_OF_3_0 | {"history": COMPLETE_JOURNAL_OF_3_0["history"] | {"targets": []}}
+    state = journal.from_document(document)
+    assert journal.history_of(state) == state.history._replace(targets=dict.fromkeys(state.written, (0, 0, 0)))
+
+
+def test_a_journal_has_the_moved_groups_the_created_topics_and_a_time() -> None:
+    moved = {"billing": {"source": [["a", 0, 7]], "target": [["b", 0, 5], ["b", 1, 0]]}}
+    fields = {"movedGroups": moved, "createdTopics": ["b"], "caughtUpMs": 1000}
+    test_the_journal_of_each_release_is_saved_again_unchanged(JOURNAL_OF_3_0 | fields)
 
 
 def test_a_journal_has_the_partitioners_and_the_ends_of_ranges() -> None:

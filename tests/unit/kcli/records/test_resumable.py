@@ -43,7 +43,7 @@ def test_records_of_other_producers_are_not_counted() -> None:
         starts = interrupted_write(cluster)
         cluster.logs[T0].append(batch(VALUES[6:]))
         arrived = writer.read_back(starts)[T0]
-        assert (arrived.count, arrived.has_others, arrived.is_known) == (6, True, True)
+        assert (arrived.count, bool(arrived.others), arrived.is_known) == (6, True, True)
 
 
 def test_resume_does_not_duplicate_batches_above_the_high_watermark() -> None:

@@ -1,0 +1,251 @@
+"""A topic that `kcli copy` has moved is like its source, or the command asks before it is not."""
+
+import json
+from pathlib import Path
+
+import confluent_kafka
+import pytest
+
+from kcli.testing import Cluster
+from tests.support.project.copy_output import SCHEMA
+from tests.support.project.schemas import validate
+from tests.support.servers.broker import RunningKcli
+from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
+from tests.support.waiting import until
+from tests.support.workloads.clients import WAIT_S, consume, create_topic, librdkafka_consumer, produce
+from tests.support.workloads.keyed_application import KeyedApplication
+
+VALUES = [b"value-%02d" % number for number in range(20)]
+HOUR_MS = 3_600_000
+
+
+class User:
+    """Runs kcli on one machine, and acts as the applications of a cluster."""
+
+    def __init__(self, calls, bootstrap: str, home: Path) -> None:
+        self._calls = calls
+        self.bootstrap = bootstrap
+        self.home = home
+
+    def kcli(self, line: str, exit_code: int = 0) -> tuple[str, str]:
+        homes = {"XDG_STATE_HOME": str(self.home), "XDG_CONFIG_HOME": str(self.home)}
+        result = self._calls.kcli([*line.split(), "-b", self.bootstrap], b"", self.home, environment=homes)
+        assert result.returncode == exit_code, result.stderr.decode()
+        return result.stdout.decode(), result.stderr.decode()
+
+    def copy(self, line: str, exit_code: int = 0) -> dict:
+        validate(data := json.loads(self.kcli(f"copy {line} --json", exit_code)[0]), SCHEMA)
+        return data
+
+    def refusal(self, line: str) -> str:
+        out, err = self.kcli(f"copy {line}", 1)
+        assert out == ""
+        return err
+
+    def topic(self, values=(), **options) -> str:
+        topic = create_topic(self.bootstrap, **options)
+        if values:
+            produce(self.bootstrap, topic, values)
+        return topic
+
+    def commit(self, group: str, topic: str, *offsets: int) -> None:
+        with librdkafka_consumer(self.bootstrap, {"group.id": group}) as consumer:
+            partitions = [confluent_kafka.TopicPartition(topic, *item) for item in enumerate(offsets)]
+            consumer.commit(offsets=partitions, asynchronous=False)
+
+    def committed(self, group: str, topic: str, count: int = 1) -> list[int]:
+        with librdkafka_consumer(self.bootstrap, {"group.id": group}) as consumer:
+            partitions = [confluent_kafka.TopicPartition(topic, number) for number in range(count)]
+            return [partition.offset for partition in consumer.committed(partitions, WAIT_S)]
+
+    def pause(self, hours: int) -> None:
+        """Let the only journal be that much older."""
+        (path,) = self.home.rglob("copy/*.json")
+        document = json.loads(path.read_text())
+        path.write_text(json.dumps(document | {"caughtUpMs": document["caughtUpMs"] - hours * HOUR_MS}))
+
+
+@pytest.fixture
+def user(calls, broker, tmp_path) -> User:
+    return User(calls, broker.bootstrap, tmp_path)
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with Cluster(tmp_path_factory.mktemp("copies"), config=SMALL_INTERNAL_TOPICS) as running:
+        yield running
+
+
+@pytest.fixture
+def operator(calls, cluster, tmp_path) -> User:
+    """A user of the cluster that can hold requests, and compact on demand."""
+    return User(calls, cluster.bootstrap, tmp_path)
+
+
+def test_a_group_without_a_backlog_follows_to_more_partitions(user) -> None:
+    source, target = user.topic(partitions=2), user.topic(partitions=4)
+    application = KeyedApplication(user.bootstrap, source)
+    application.send([{"value": value, "partition": number % 2} for number, value in enumerate(VALUES)], "commit")
+    line = f"{source} --to-topic {target} --groups {source}"
+    user.commit(source, source, 10)
+    until(lambda: not user.copy(f"{source} --to-topic {target} --dry-run")["warnings"][1:], WAIT_S, "the markers")
+    assert f"it has a backlog in {source}-1" in user.refusal(line), "a partition without an offset is unread"
+    user.copy(f"{source} --to-topic {target}")
+    produce(user.bootstrap, target, [b"of the new producers"])
+    user.commit(source, source, 10, 10)
+    (group,) = user.copy(line)["groups"]
+    assert [row["offset"] for row in group["targetPartitions"]] == user.committed(source, target, 4) == [10, 10, 0, 0]
+    produce(user.bootstrap, source, [b"late"])
+    assert user.copy(line)["groups"][0]["movedEarlier"]
+    assert user.committed(source, target, 4) == [10, 10, 0, 0]
+
+
+@pytest.mark.long
+def test_skipping_other_records_in_fewer_partitions_needs_a_confirmation(user) -> None:
+    source, target = user.topic(VALUES, partitions=2), user.topic()
+    line = f"{source} --to-topic {target}"
+    user.copy(line)
+    for topic in (target, source):
+        produce(user.bootstrap, topic, [topic.encode()])
+    user.commit(source, source, 21)
+    assert "without --partition" in user.refusal(f"{line} --groups {source} --partition 0")
+    assert f"see {target}-0 at offset 20." in user.copy(f"{line} --groups {source}", 1)["failed"][0]
+    user.copy(f"{line} --groups {source} --yes")
+    assert user.committed(source, target) == [22]
+
+
+def test_a_moved_group_does_not_go_backwards(user) -> None:
+    source, target = user.topic(VALUES), user.topic()
+    line = f"{source} --to-topic {target} --groups {source}"
+    user.commit(source, source, 5)
+    user.copy(line)
+    user.commit(source, target, 15)
+    assert "was moved by an earlier run, and keeps its offsets" in user.kcli(f"copy {line} --yes")[0]
+    user.commit(source, source, 8)
+    assert "has read on since it was moved" in user.copy(line)["warnings"][0]
+    assert user.committed(source, target) == [15]
+
+
+@pytest.mark.long
+def test_a_moved_group_may_run_while_another_one_moves_and_an_undone_one_moves_again(user) -> None:
+    source, target = user.topic(VALUES), user.topic()
+    line = f"{source} --to-topic {target} --groups {source}"
+    for group in (source, f"{source}-late"):
+        user.commit(group, source, 5)
+    user.kcli(f"groups undo {user.copy(line)['journal']}")
+    assert not user.copy(line)["groups"][0]["movedEarlier"]
+    with librdkafka_consumer(user.bootstrap, {"group.id": source}) as member:
+        member.subscribe([target])
+        until(lambda: member.poll(0.05), WAIT_S, "the member")
+        assert [group["movedEarlier"] for group in user.copy(f"{line},{source}-late")["groups"]] == [True, False]
+
+
+def test_a_created_target_gets_the_timestamp_configs_of_its_source_when_the_groups_move(user) -> None:
+    source = user.topic(VALUES, message_timestamp_type="LogAppendTime")
+    line = f"{source} --to-prefix new-"
+    (warning,) = user.copy(f"{line} --create")["warnings"]
+    assert warning.endswith("\n  message.timestamp.type: CreateTime instead of LogAppendTime")
+    user.commit(source, source, 5)
+    user.copy(f"{line} --groups {source}")
+    assert "message.timestamp.type=LogAppendTime" in user.kcli(f"configs --describe --topic new-{source}")[0]
+
+
+@pytest.mark.long
+def test_the_configs_of_a_target_that_the_user_has_created_are_only_named(user) -> None:
+    source, target = user.topic(VALUES, message_timestamp_type="LogAppendTime"), user.topic()
+    user.commit(source, source, 5)
+    (warning,) = user.copy(f"{source} --to-topic {target} --groups {source}")["warnings"]
+    describe = f"configs --describe --topic {target}"
+    assert "LogAppendTime" not in user.kcli(describe)[0]
+    user.kcli(warning.partition("To set them: kcli ")[2].partition(" -b")[0].partition(" --bootstrap")[0])
+    assert "LogAppendTime" in user.kcli(describe)[0]
+
+
+def test_a_run_with_a_journal_finds_the_records_of_another_copy(user) -> None:
+    source, target = user.topic(VALUES[:10]), user.topic()
+    line = f"{source} --to-topic {target}"
+    user.copy(line)
+    produce(user.bootstrap, source, VALUES[10:])
+    user.copy(f"{line} --from-offset 10")
+    assert user.refusal(f"{line} --yes").endswith("add --allow-duplicates.\n")
+
+
+@pytest.mark.long
+def test_restart_allows_duplicates_but_replaces_no_newer_value(user) -> None:
+    source, target = (user.topic(cleanup_policy="compact") for _ in range(2))
+    produce(user.bootstrap, source, [b"old"], key=b"ann")
+    line = f"{source} --to-topic {target} --restart"
+    assert [user.copy(line)["result"]["records"] for _ in range(2)] == [1, 1]
+    produce(user.bootstrap, target, [b"new"], key=b"ann")
+    assert user.refusal(line).endswith("To confirm, add --yes.\n")
+    assert user.refusal(line.removesuffix("--restart") + "--last 1").endswith("add --allow-duplicates and --yes.\n")
+
+
+@pytest.mark.long
+def test_a_late_run_asks_only_if_compaction_has_removed_unread_records(cluster, operator) -> None:
+    source = operator.topic(cleanup_policy="compact")
+    application = KeyedApplication(cluster.bootstrap, source)
+    line = f"{source} --to-prefix new- --create"
+    application.put([b"ann"], b"1")
+    operator.copy(line)
+    application.send([{"key": b"ann", "value": b"aborted"}], "abort")
+    application.put([b"bob"], b"1")
+    until(lambda: not operator.copy(f"{line} --dry-run")["warnings"], WAIT_S, "the marker")
+    operator.pause(hours=99)
+    assert operator.copy(line)["result"]["records"] == 1, "an aborted transaction is no gap"
+    for value in (b"2", b"3"):
+        application.put([b"ann"], value)
+    cluster.compact(source)
+    operator.pause(hours=25)
+    assert operator.copy(f"{line} --dry-run")["warnings"] == []
+    operator.pause(hours=2)
+    assert f"Keys that were deleted in {source} may stay" in operator.refusal(line)
+    assert operator.copy(f"{line} --yes")["result"]["records"] == 1
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("option", "exit_code", "offset"), [("", 1, confluent_kafka.OFFSET_INVALID), ("--yes", 0, 5)])
+def test_groups_leave_a_growing_source_only_with_a_confirmation(cluster, operator, option, exit_code, offset) -> None:
+    source, target = operator.topic(VALUES), operator.topic()
+    operator.commit(source, source, 5)
+    line = f"copy {source} --to-topic {target} --groups {source} {option} -b {cluster.bootstrap}"
+    with (
+        cluster.fault("Produce", topic=target, hold=True, times=1) as fault,
+        RunningKcli(*line.split(), XDG_STATE_HOME=str(operator.home)) as running,
+    ):
+        fault.wait()
+        produce(cluster.bootstrap, source, [b"late"])
+        fault.release()
+        result = running.wait()
+    assert (result.returncode, operator.committed(source, target)) == (exit_code, [offset])
+    assert f"which are not copied: {source}-0".encode() in result.stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("option", "configs"), [("", {}), ("--no-verify", {"message_timestamp_type": "LogAppendTime"})]
+)
+def test_one_of_two_machines_that_copy_at_once_fails(cluster, operator, option, configs) -> None:
+    """The first run is held after it has compared the target, and before it knows where its write begins."""
+    source, target = operator.topic(VALUES), operator.topic(**configs)
+    line = f"{source} --to-topic {target} {option}"
+    words = f"copy {line} -b {cluster.bootstrap}".split()
+    with (
+        cluster.fault("InitProducerId", hold=True, times=1) as fault,
+        RunningKcli(*words, XDG_STATE_HOME=str(operator.home / "other")) as running,
+    ):
+        fault.wait()
+        operator.copy(line)
+        fault.release()
+        result = running.wait()
+    assert (result.returncode, b"probably this copy on another machine" in result.stderr) == (1, True)
+
+
+@pytest.mark.long
+def test_a_created_target_follows_the_placement_rules_of_its_context(user) -> None:
+    source = user.topic(VALUES)
+    (user.home / "rules.json").write_text('{"rules": [{"topics": "ruled-.*", "brokers": [77]}]}')
+    user.kcli("context set prod --placement-rules rules.json")
+    assert "Cannot follow the placement rules" in user.refusal(f"{source} --to-prefix ruled- --create --dry-run")
+    user.copy(f"{source} --to-prefix free- --create")
+    assert len(consume(user.bootstrap, f"free-{source}")) == len(VALUES)
