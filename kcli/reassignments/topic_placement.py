@@ -64,8 +64,7 @@ class TopicPlacement:
                 planned += self._place_together([topic])
             except UnmetRule as failure:
                 planned.append(topic)
-                factor = topic.replication_factor
-                if factor and self.rules[topic.name].factor not in (None, factor):
+                if factor := topic.replication_factor:
                     on_unmet_rule(f"Topic {topic.name} gets replication factor {factor}, against {self.origin}.")
                 else:
                     on_unmet_rule(f"The brokers place topic {topic.name}. {failure.message}")
