@@ -100,7 +100,17 @@ def _read_line(ctx: click.Context, args: Sequence[str]) -> Line:
             return _read_line(inner, [*args[: len(args) - len(rest) - 1], *rest])
         elif not token.startswith("-"):
             words.append(token)
+        elif (implied := _implied_list(ctx)) and subcommands.keys().isdisjoint(args):
+            return _read_line(click.Context(implied, ctx.find_root(), ctx.info_name, resilient_parsing=True), args)
     return _with_values(ctx, values, words, pending)
+
+
+def _implied_list(ctx: click.Context) -> click.Command | None:
+    """Return the subcommand that the options after a bare noun belong to, as in `transactions --sort`."""
+    command = declared(ctx)
+    if not command.spellings.lists_by_default:
+        return None
+    return command.subcommand("list") or command.subcommand("describe")
 
 
 def _with_values(

@@ -12,11 +12,18 @@ from kcli.text.tables import is_on_terminal
 from kcli.text.units import UNLIMITED_MS, format_config_duration, format_size
 
 
-class Range(NamedTuple):
-    """The lowest and the highest value that a figure may have."""
+class Range:
+    """The lowest and the highest value that a figure may have. It is no tuple, since those are values, too."""
 
-    low: float
-    high: float
+    def __init__(self, low: float, high: float) -> None:
+        self.low = low
+        self.high = high
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, Range) and (self.low, self.high) == (other.low, other.high)
+
+    def __hash__(self) -> int:
+        return hash((self.low, self.high))
 
 
 Value = str | tuple[str, ...] | float | Range | None

@@ -67,13 +67,13 @@ class Condition[Row](NamedTuple):
     def _is_in_order(self, value: Value) -> bool | None:
         if not isinstance(value, Range | int | float):
             return False
-        ends = value if isinstance(value, Range) else (value,)
+        ends = (value.low, value.high) if isinstance(value, Range) else (value,)
         results = {ORDERS[self.operator](end, self.operand) for end in ends}
         return results.pop() if len(results) == 1 else None
 
     def _is_equal(self, row: Row, value: Value) -> bool | None:
         if isinstance(self.operand, str):
-            texts = value if isinstance(value, tuple) and not isinstance(value, Range) else (self._text(row, value),)
+            texts = value if isinstance(value, tuple) else (self._text(row, value),)
             if self.column.kind.is_name:
                 return any(text == self.operand or fnmatchcase(text, self.operand) for text in texts)
             return any(fnmatchcase(text.casefold(), self.operand.casefold()) for text in texts)

@@ -41,7 +41,7 @@ LISTS = {
     "acls list": ("principal", "User:ann", "User:zoe"),
     "configs describe": ("name", "audit", TOPIC),
     "transactions": ("transactional-id", "export", "ledger-writer-of-business-customers-0"),
-    "features": ("feature", "group.version", "metadata.version"),
+    "features": ("feature", "metadata.version", "x.version"),
     "schemas list --schema-registry REGISTRY": ("subject", "audit-value", f"{TOPIC}-value"),
 }
 
@@ -95,7 +95,7 @@ def test_each_option_works_and_names_stay_whole(kcli, line, width, monkeypatch):
 
 @pytest.mark.parametrize("line", LISTS)
 def test_a_pipe_and_json_select_the_same_rows(kcli, line):
-    column, first, last = LISTS[line]
+    column, _, last = LISTS[line]
     where = ("--where", f"{column}={last}")
     assert {*kcli(line, *where, "--columns", column).splitlines()[1:]} == {last}
     assert len(kcli(line, *where, "--json")) < len(kcli(line, "--where", f"{column}=*", "--json"))
