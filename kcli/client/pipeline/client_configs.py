@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import NamedTuple, Self
 
 from kcli.client.connection.properties import advice_on_value
-from kcli.errors import Failure
+from kcli.errors import Failure, hide_provided_values
 from kcli_protocol.records.batch import CODECS, GZIP, LZ4, ZSTD
 
 # The bits of Java's integers, without the sign.
@@ -106,14 +106,17 @@ def _reset_duration_ms(properties: TypedConfigs) -> int | None:
 
 
 def _invalid(name: str, value: str, why: str, advice: str | None = None) -> Failure:
-    return Failure(f"Invalid value {value} for configuration {name}: {why}", advice_on_value(value) or advice)
+    return Failure(
+        f"Invalid value {hide_provided_values(value)} for configuration {name}: {why}", advice_on_value(value) or advice
+    )
 
 
 def reject_unsupported(texts: Mapping[str, str]) -> None:
     """Raise Failure for configs that this client does not support."""
     for name, (harmless, feature) in UNSUPPORTED.items():
         if texts.get(name) and texts[name].strip() not in harmless:
-            raise Failure(f"{name}={texts[name]} is not supported: this client does not support {feature}")
+            value = hide_provided_values(texts[name])
+            raise Failure(f"{name}={value} is not supported: this client does not support {feature}")
 
 
 class NetworkConfig(NamedTuple):

@@ -39,3 +39,11 @@ def test_a_server_shows_the_placeholder(command, tmp_path):
     output = (result.stdout + result.stderr).decode()
     assert "${env:KEY}" in output
     assert "c2VjcmV0" not in output
+
+
+@pytest.mark.parametrize("config", ["acks", "interceptor.classes"])
+def test_a_producer_shows_the_placeholder(config, broker):
+    options = [f"--command-property={name}={text}" for name, text in (PROVIDER | {config: "${env:KEY}"}).items()]
+    output = kcli("produce", "orders", "-b", broker.bootstrap, *options, KEY=KEY).stderr.decode()
+    assert "${env:KEY}" in output
+    assert "c2VjcmV0" not in output

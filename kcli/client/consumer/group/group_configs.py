@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from typing import NamedTuple, Self
 
 from kcli.client.pipeline.client_configs import LONG, TypedConfigs, offset_reset
-from kcli.errors import Failure
+from kcli.errors import Failure, hide_provided_values
 
 CLASSIC = "classic"
 CONSUMER = "consumer"  # KIP-848
@@ -48,8 +48,9 @@ class GroupConfig(NamedTuple):
         defaults = cls(group)
         protocol = texts.get("group.protocol", CLASSIC).strip().lower()
         if protocol not in (CLASSIC, CONSUMER):
+            value = hide_provided_values(texts["group.protocol"])
             raise Failure(
-                f"Invalid value {texts['group.protocol']} for configuration group.protocol: String must be one of "
+                f"Invalid value {value} for configuration group.protocol: String must be one of "
                 "(case insensitive): CONSUMER, CLASSIC"
             )
         for name in CLASSIC_ONLY if protocol == CONSUMER else CONSUMER_ONLY:
@@ -88,5 +89,5 @@ def _assignors(classes: str | None) -> tuple[str, ...]:
     assignors = tuple(ASSIGNORS[name] for name in names if name in ASSIGNORS)
     if not assignors:
         advice = f"Supported assignors: {', '.join(ASSIGNORS)}."
-        raise Failure(f"partition.assignment.strategy={classes} is not supported", advice)
+        raise Failure(f"partition.assignment.strategy={hide_provided_values(classes)} is not supported", advice)
     return assignors
