@@ -11,7 +11,7 @@ from typing import Any
 from kcli import guard
 from kcli.changes import journal
 from kcli.changes.journal import Document, Journal, entry_order
-from kcli.client.model import TopicPartition
+from kcli.client.model import Reassignment, TopicPartition
 from kcli.client.model.moves import (
     STORED_CLAIM_FIELDS,
     Claims,
@@ -24,7 +24,7 @@ from kcli.client.model.moves import (
 from kcli.errors import Failure
 from kcli.reassignments import render
 from kcli.reassignments.rules.documents import cordons_document, parse_cordons, parse_targets
-from kcli.reassignments.rules.entries import is_unfinished, resumed_entry
+from kcli.reassignments.rules.entries import is_unfinished, own_moves, resumed_entry
 
 AUTO = "auto"
 # How many of a cluster's entries are searched for runs to resume, and for throttles and cordons. Each may be large.
@@ -145,10 +145,12 @@ def _entries_in_effect(field: str, cluster_id: str | None, entry_ids: Collection
     return [entry for entry in entries if entry.id not in undone]
 
 
-def unfinished_entry(cluster_id: str | None, moving: Collection[TopicPartition]) -> RecordedReassignment | None:
-    """Return the newest journal entry whose plan includes a `moving` partition; None if there is none or it ended."""
+def unfinished_entry(
+    cluster_id: str | None, moves: Mapping[TopicPartition, Reassignment], relocating: Collection[TopicPartition] = ()
+) -> RecordedReassignment | None:
+    """Return the newest journal entry that has the target of one of these moves; None if there is none or it ended."""
     for entry in recent_entries(cluster_id):
-        if any(target.topic_partition in moving for target in entry.plan):
+        if own_moves(entry, moves, relocating):
             return entry if is_unfinished(entry) else None
     return None
 

@@ -5,7 +5,6 @@ import os
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model.moves import ReassignmentPlan
 from kcli.command_line import options
 from kcli.command_line.option_types import FILE
 from kcli.commands.reassign_partitions.plan_files import read_plan
@@ -39,12 +38,7 @@ def apply(admin: Admin, file: str, apply_options: ApplyOptions, dry_run: bool, y
     history'. After an interruption, reassignments in progress continue with their throttle. Repeat the command to
     resume with the same limits, or cancel them with 'stop'.
     """
-    plan = _read_plan(file)
+    entry = None if os.path.exists(file) else JOURNAL.get(file)
+    plan = read_plan(file) if entry is None else plan_of(entry)
     task = Task(("apply", file), title=f"Apply {file}", yes=yes, dry_run=dry_run)
-    return apply_plan(admin, plan, apply_options, task)
-
-
-def _read_plan(name: str) -> ReassignmentPlan:
-    """Read the plan from a file, or from the journal entry with this id."""
-    entry = None if os.path.exists(name) else JOURNAL.get(name)
-    return read_plan(name) if entry is None else plan_of(entry)
+    return apply_plan(admin, plan, apply_options.inheriting(entry), task)

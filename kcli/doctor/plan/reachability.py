@@ -183,8 +183,12 @@ def _dead_broker_remedy(broker: int, snapshot: Snapshot) -> tuple[str, tuple[tup
     advice = "Start it. The first command lists the affected partitions. Use the second, which plans to move its "
     advice += "replicas, only if the broker has failed permanently:"
     affected = ("topics", "describe", "--under-replicated-partitions", "--unavailable-partitions")
-    factors = [len(partition.replicas) for _, partition in snapshot.partitions if broker in partition.replicas]
-    if max(factors) > len(snapshot.alive):  # too few brokers are left for a drain
+    rules = snapshot.policy.rules
+    if any(
+        len(partition.replicas) > len(rules[topic].brokers & snapshot.alive if topic in rules else snapshot.alive)
+        for (topic, _), partition in snapshot.partitions
+        if broker in partition.replicas
+    ):  # too few brokers are left for a drain
         return "Start it, or replace it with a new broker that has its id. To list the affected partitions:", (
             affected,
         )

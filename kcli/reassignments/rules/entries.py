@@ -83,6 +83,30 @@ def entries_of_plan(entries: Entries, plan: ReassignmentPlan) -> list[RecordedRe
     return related if len(recorded) == len(planned) else []
 
 
+def is_of_plan(entry: RecordedReassignment, plan: ReassignmentPlan) -> bool:
+    """Whether an entry has one of the plan's targets."""
+    planned = {target.topic_partition: target for target in plan.targets}
+    return any(_is_planned(target, planned) for target in entry.plan)
+
+
+def own_moves(
+    entry: RecordedReassignment, moves: Mapping[TopicPartition, Reassignment], relocating: Collection[TopicPartition]
+) -> set[TopicPartition]:
+    """Return the partitions that are on their way to the entry's targets. A move to other brokers is not its own.
+
+    relocating  the partitions with a replica that moves between log directories
+    """
+    own = set()
+    for target in entry.plan:
+        partition = target.topic_partition
+        if partition in moves:
+            if {*moves[partition].target} == {*target.replicas}:
+                own.add(partition)
+        elif partition in relocating and target.directories:
+            own.add(partition)
+    return own
+
+
 def _is_planned(recorded: TargetReplicas, planned: Mapping[TopicPartition, TargetReplicas]) -> bool:
     """A run may have specified more log directories than its plan."""
     target = planned.get(recorded.topic_partition)

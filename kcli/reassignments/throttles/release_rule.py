@@ -3,7 +3,8 @@
 1. A marked throttle goes once no move needs it. A rate that has replaced another gives way to the saved one, or stays
    if only another machine has that.
 2. `--execute` sets no marks, and neither did kcli before 3.0.0. Their journal entries have *claims*, which say what to
-   restore as long as a config still has the claimed value.
+   restore as long as a config still has the claimed value. An equal value proves nothing, so other commands than those
+   of the claiming plan follow a claim only while that plan's replicas are still listed as throttled.
 3. The plan of another tool loses the unmarked list items of its partitions, and the unmarked, unused rates of the
    brokers that those items name.
 
@@ -100,6 +101,19 @@ def decide_release(
         claims=draft.claims,
         idle=frozenset(_set_keys(draft.after) - draft.elsewhere if is_idle else ()),
     )
+
+
+def with_standing_claims(entry: RecordedReassignment, configs: ThrottleConfigs) -> RecordedReassignment:
+    """Return the entry without its claims if somebody else has cleared its throttle: any rate was set afterward."""
+    lists = [key for key in entry.claims if key.kind == "topic"]
+    if entry.action != "execute" or not lists or not all(key in configs for key in lists):
+        return entry
+    partitions = {target.topic_partition for target in entry.plan}
+    for key in lists:
+        items = marks.unmarked_items(configs[key])
+        if ALL_REPLICAS in items or any(partition_of(key, item) in partitions for item in items):
+            return entry
+    return entry._replace(claims={})
 
 
 def new_claims(values: ThrottleConfigs, configs: ThrottleConfigs, earlier: Claims) -> Claims:

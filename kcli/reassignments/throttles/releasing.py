@@ -6,18 +6,18 @@ from typing import NamedTuple
 from kcli.changes.optional_reads import Unknown, if_available
 from kcli.client.admin import Admin
 from kcli.client.model import Reassignment, TopicPartition
-from kcli.client.model.moves import ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
+from kcli.client.model.moves import Claims, ConfigKey, LeftoverThrottles, ReassignmentPlan, RecordedReassignment
 from kcli.errors import Failure, Unreachable
 from kcli.printing import print_message
 from kcli.reassignments import journal, live_entry, render
 from kcli.reassignments.layout import query_release, unregistered_brokers
 from kcli.reassignments.queries import is_transient, log_dir_moves_in_progress
-from kcli.reassignments.rules.entries import Entries, unreleased_claims
+from kcli.reassignments.rules.entries import Entries, is_of_plan, unreleased_claims
 from kcli.reassignments.rules.partition_status import partitions_of
 from kcli.reassignments.throttles import cluster_throttles, marks, own_throttles, throttle_configs
 from kcli.reassignments.throttles.cluster_throttles import NOWHERE, ClearedThrottles, unthrottle_command
 from kcli.reassignments.throttles.refill_changes import throttled_brokers
-from kcli.reassignments.throttles.release_rule import ClusterThrottles, Release, decide_release
+from kcli.reassignments.throttles.release_rule import ClusterThrottles, Release, decide_release, with_standing_claims
 from kcli.reassignments.throttles.throttle_configs import DIRECTORY_RATE, ConfigChanges, ThrottleConfigs, list_text
 from kcli.reassignments.throttles.throttle_use import ThrottleUse, places
 
@@ -56,6 +56,15 @@ class Scope(NamedTuple):
     def is_own_plan(self) -> bool:
         """Whether the command verifies, cancels or withdraws a plan that this machine has started."""
         return self.is_partial or (self.plan is not None and self.foreign is None)
+
+    def claiming(self, entries: Entries, configs: ThrottleConfigs) -> Entries:
+        """Return the entries with the claims that count: those of the command's own plan, and those that stand."""
+        return [
+            entry
+            if self.is_partial or (self.plan and is_of_plan(entry, self.plan))
+            else with_standing_claims(entry, configs)
+            for entry in entries
+        ]
 
     def concerns(self, keys: Iterable[ConfigKey]) -> set[ConfigKey]:
         if self.places is None:
@@ -109,6 +118,13 @@ def unreleased_entries(history: Entries) -> list[RecordedReassignment]:
     return [entry for entry in history if entry.has_unmarked_throttles and not live_entry.is_running(entry.id)]
 
 
+def standing_claims(admin: Admin, history: Entries) -> Claims:
+    """Return the claims whose throttles nobody else has cleared. Their topics are read. Raises Failure."""
+    topics = places(unreleased_claims(history)).topics
+    configs = cluster_throttles.read_throttles(admin, (), topics)[0] if topics else {}
+    return unreleased_claims([with_standing_claims(entry, configs) for entry in history])
+
+
 def dry_run_preview(admin: Admin, preview: Callable[[], Preview], assumed: Sequence[str]) -> Preview:
     """If `preview` cannot read the throttles, the dry run says so, lists the `assumed` changes, and succeeds."""
     result = if_available(admin, preview)
@@ -122,22 +138,23 @@ def forecast(admin: Admin, scope: Scope, ending: Collection[TopicPartition] = ()
     own = own_throttles.read(admin.cluster_id())
     # Another command may have released some claims since the caller has read them.
     entries = [*filter(None, (journal.JOURNAL.get(entry.id) for entry in scope.entries))]
-    claims = unreleased_claims(entries)
     written: dict[ConfigKey, str | None] = {
-        key: claim.value for key, claim in claims.items() if claim.value is not None
+        key: claim.value for key, claim in unreleased_claims(entries).items() if claim.value is not None
     }
     written |= {key: list_text(own[key].values) if key.kind == "topic" else own[key].values[0] for key in own}
     if scope.topics_only is not None:
         cluster = _read_at_controllers(admin, scope.topics_only, written, ending)
+        entries = scope.claiming(entries, cluster.configs)
         return Forecast(cluster, decide_release(cluster, entries), entries, own, {}, frozenset())
     cluster, topics, unresponsive = _read_cluster(admin, scope, written, ending)
+    entries = scope.claiming(entries, cluster.configs)
     release = decide_release(cluster, entries, scope.foreign)
     if scope.is_partial:
         changes = {key: release.changes[key] for key in scope.concerns(release.changes)}
         release = release._replace(changes=changes, after=throttle_configs.with_changes(cluster.configs, changes))
     # This machine remembers only the rates of its throttle, since the lists show their marks themselves.
     own_lists = _config_keys((), _own_topics(admin, scope)) if own else set()
-    unread_keys = {*own, *claims, *own_lists} - cluster.configs.keys()
+    unread_keys = {*own, *unreleased_claims(entries), *own_lists} - cluster.configs.keys()
     dead = {*places(unread_keys).brokers, *release.named}.difference(cluster.alive)
     removed = unregistered_brokers(admin, query_release(admin), dead) if dead else frozenset()
     unread = dict[ConfigKey, Failure]()
@@ -387,7 +404,7 @@ def warn_of_idle_throttles(admin: Admin, idle: LeftoverThrottles) -> None:
 
 def removal_advice(admin: Admin, cluster: ClusterThrottles) -> list[str]:
     """Say how to remove unused throttles. kcli's own come first: clearing all would lose the replaced rates."""
-    entries = unreleased_entries(journal.recent_entries(admin.cluster_id()))
+    entries = Scope().claiming(unreleased_entries(journal.recent_entries(admin.cluster_id())), cluster.configs)
     release = decide_release(cluster, entries)
     elsewhere = _replaced_elsewhere(release.elsewhere)
     if release.changes:

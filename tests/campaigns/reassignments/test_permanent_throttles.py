@@ -401,3 +401,28 @@ def test_apply_restores_the_rates_that_another_plan_of_this_machine_has_replaced
     story.play(10)
     ann(f"apply PLAN {APPLY}", b=[(1,)], c=[(0,)])
     assert story.configs() == before
+
+
+@pytest.fixture
+def stale_claim(story, ann, bob):
+    """Bob has cleared the throttle of Ann's plan, and has then made the same rate permanent. Return all configs."""
+    story.topic("a", (0,), megabytes=1)
+    story.topic("b", (0,), megabytes=1)
+    ann(f"{KAFKAS_EXECUTE} --throttle {5 * MB}", a=[(1,)])
+    story.play(5)
+    bob("--verify --reassignment-json-file PLAN", a=[(1,)])
+    story.cluster.configs["broker", "1"][FOLLOWER_RATE] = str(5 * MB)
+    return story.configs()
+
+
+@pytest.mark.parametrize("start", ["execute PLAN", f"{KAFKAS_EXECUTE} --throttle 9000000"])
+def test_a_claim_does_not_count_for_another_plan(story, ann, stale_claim, start):
+    ann(start, b=[(1,)])
+    ann("verify PLAN --wait", b=[(1,)])
+    assert story.configs() == stale_claim
+
+
+@pytest.mark.parametrize("line", ["unthrottle --leftovers", "stop", f"apply PLAN {APPLY}"])
+def test_a_claim_whose_throttle_was_cleared_elsewhere_counts_for_no_other_command(story, ann, stale_claim, line):
+    ann(line, a=[(2,)])
+    assert story.configs() == stale_claim

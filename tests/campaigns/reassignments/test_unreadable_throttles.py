@@ -53,7 +53,8 @@ def test_an_outdated_record_changes_no_config_that_cannot_be_read(story, ann, bo
     story.cluster.configs["broker", "1"][FOLLOWER_RATE] = "44444444"
     story.cluster.configs["topic", "a"][FOLLOWERS] = "*"
     before = story.configs()
-    ann(line, b=[(0, 2)], exit_code=exit_code)
+    is_claim_of_other_plan = (start, line) == (KAFKAS_EXECUTE, "verify PLAN")
+    ann(line, b=[(0, 2)], exit_code=0 if is_claim_of_other_plan else exit_code)
     assert story.configs() == before
 
 

@@ -105,6 +105,8 @@ class RunState(NamedTuple):
     given_up         the wait that has timed out for each of these partitions
     elections_tried  the partitions for which an election has had a response
     is_stopping      whether the run starts no more moves
+
+    `has_room_for_all` is whether the waiting moves fitted on their disks in any order, when that was last checked.
     """
 
     targets: tuple[TargetReplicas, ...]
@@ -123,6 +125,7 @@ class RunState(NamedTuple):
     given_up: Mapping[TopicPartition, Wait] = {}
     elections_tried: frozenset[TopicPartition] = frozenset()
     is_stopping: bool = False
+    has_room_for_all: bool = False
 
     def after_sending(self, submissions: Mapping[TopicPartition, Submission]) -> RunState:
         return self._replace(submitted={**self.submitted, **submissions})

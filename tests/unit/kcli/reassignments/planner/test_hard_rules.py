@@ -14,6 +14,7 @@ from kcli.reassignments.planner import equal_counts
 from kcli.reassignments.planner.balancing import balance, copied_bytes
 from kcli.reassignments.planner.balancing.skew import measure_skew
 from kcli.reassignments.planner.replica_placement import apply_rules, drain, set_replication_factor, with_rules
+from kcli.reassignments.planner.rule_violations import misplaced_partitions
 from kcli.reassignments.rules.controller_rules import controller_of, find_obstacle
 from kcli.reassignments.rules.directories import broker_disks, order_moves
 from tests.support.sample_data.replica_layouts import text
@@ -273,3 +274,21 @@ def test_a_balance_searches_again_if_its_first_result_has_no_safe_order():
     layout = layout._replace(rates={tp: rate * 10**6 for tp, rate in zip(layout.partitions, rates_mb, strict=True)})
     layout = with_directories(layout, {broker: [300 * GB] for broker in range(5)}).with_policy(max_disk=0.91)
     assert 0 < highest_fill(layout, balance(layout)) <= 0.91
+
+
+@pytest.mark.parametrize("racks", ["abcd", "aabb"])
+@pytest.mark.parametrize("planner", ["place", "balance"])
+def test_a_leader_of_a_rule_gets_a_replica_of_every_partition(racks, planner):
+    rules = [PlacementRule("t", leaders=(3,))]
+    layout = with_rules(cluster(racks, [(0, 2), (1, 2), (2, 0), (0, 3)]), rules)
+    assert len(misplaced_partitions(layout)) == 4
+    after = layout.after(apply_rules(layout, rules) if planner == "place" else balance(layout))
+    assert {replicas[0] for replicas in after.partitions.values()} == {3}
+    assert {len({*map(layout.rack, replicas)}) for replicas in after.partitions.values()} == {2}
+    assert (misplaced_partitions(after), apply_rules(after, rules)) == ([], {})
+
+
+def test_a_leader_in_maintenance_gets_no_replica():
+    rules = [PlacementRule("t", leaders=(3,))]
+    layout = with_rules(cluster("abcd", [(0, 1)]), rules).with_policy(drained=frozenset({3}))
+    assert (misplaced_partitions(layout), apply_rules(layout, rules)) == ([], {})
