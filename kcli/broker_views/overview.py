@@ -157,5 +157,5 @@ class _FigureReader:
         if isinstance(results, Unknown):
             return {}
         if self._view.is_asked(name):
-            self.failures += [f"Cannot read the {name} of {line}" for line in error_lines({**broker_errors(results)})]
+            self.failures += [f"Cannot read the {name} of {line}" for line in error_lines(broker_errors(results))]
         return successes(results)

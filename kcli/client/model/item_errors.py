@@ -11,7 +11,12 @@ from kcli.errors import BrokerError, error_message, few_of
 REASONS = {3: "does not exist", 5: "no leader", 15: "no coordinator", 69: "no such group"}
 # If Apache Kafka denies an operation on the cluster, its message describes the request as a Java object.
 JAVA_REQUEST = re.compile(r"Request Request\(.*\) (?=is not authorized|needs )")
-Failed = Mapping[FailedItem, BrokerError] | Mapping[TopicPartition, BrokerError] | Mapping[str, BrokerError]
+Failed = (
+    Mapping[FailedItem, BrokerError]
+    | Mapping[TopicPartition, BrokerError]
+    | Mapping[str, BrokerError]
+    | Mapping[int, BrokerError]
+)
 
 
 def error_lines(failed: Failed) -> tuple[str, ...]:

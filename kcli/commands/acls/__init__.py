@@ -67,8 +67,8 @@ def check_options(given: GivenOptions) -> None:
     given.forbid("producer", "operation", "deny-principal", "deny-host")
     given.forbid("consumer", "operation", "deny-principal", "deny-host")
     if "principal" in given.foreign:
-        advice = "Write --allow-principal or --deny-principal." if given.action_words else None
-        raise UsageError("The --principal option is only available if --list is set", advice)
+        alternative = "Write --allow-principal or --deny-principal." if given.action_words else None
+        raise UsageError("The --principal option is only available if --list is set", alternative)
     if given.has("producer") and not given.has("topic"):
         raise UsageError("With --producer you must specify a --topic")
     if given.has("idempotent") and not given.has("producer"):
