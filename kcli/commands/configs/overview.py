@@ -1,4 +1,4 @@
-"""Several entities in one list: `kcli configs`, `kcli quotas`, `kcli users`, and the list options of `describe`."""
+"""Several entities in one list: the overrides, quotas and users that `kcli configs describe` finds."""
 
 from collections.abc import Callable, Collection, Sequence
 from functools import partial
