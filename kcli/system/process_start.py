@@ -8,7 +8,7 @@ import os
 import signal
 import sys
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
@@ -88,6 +88,12 @@ def _safe_module_path() -> Iterator[None]:
         yield
     finally:
         restore_environment()
+
+
+def after_fork(reset: Callable[[], object]) -> None:
+    """Call `reset` in each process that is forked from this one."""
+    if sys.platform != "win32":
+        os.register_at_fork(after_in_child=reset)
 
 
 def restore_environment() -> None:

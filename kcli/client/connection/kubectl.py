@@ -23,6 +23,7 @@ from kcli.errors import ConfigurationError, Failure, TunnelFailed, few_of
 from kcli.printing import print_message
 from kcli.system.blocking_calls import STEP_S
 from kcli.system.bound_processes import BoundProcess
+from kcli.system.process_start import after_fork
 from kcli.text.shell_commands import quoted
 
 TIMEOUT_S = 60.0
@@ -71,8 +72,7 @@ class _Logins:
 
 
 _logins = _Logins()
-if sys.platform != "win32":
-    os.register_at_fork(after_in_child=functools.partial(_Logins.__init__, _logins))
+after_fork(functools.partial(_Logins.__init__, _logins))
 
 
 def waited_s() -> float:

@@ -4,9 +4,7 @@ kubectl exits if its pod is gone, and if any of its connections fails. The next 
 """
 
 import math
-import os
 import re
-import sys
 import threading
 import time
 from collections.abc import Iterator
@@ -15,6 +13,7 @@ from contextlib import contextmanager, suppress
 from kcli.client.connection import kubectl
 from kcli.client.connection.routes import Address, Namespace, format_address
 from kcli.errors import TunnelFailed, causes
+from kcli.system.process_start import after_fork
 
 RESTART_INTERVAL_S = 2.0  # after a failed start, since each start runs the login plugin
 HUNG_S = 5.0  # a shorter silence may be that of a busy broker, whose other connections would be lost
@@ -109,9 +108,8 @@ class _Pods:
 
 _forwards: dict[tuple[Namespace, Address], _Forward] = {}
 _pods: dict[Namespace, _Pods] = {}
-if sys.platform != "win32":  # a forked process lacks the threads that watch its parent's kubectl
-    os.register_at_fork(after_in_child=_forwards.clear)
-    os.register_at_fork(after_in_child=_pods.clear)
+after_fork(_forwards.clear)  # the new process lacks the threads that watch its parent's kubectl
+after_fork(_pods.clear)
 
 
 def _forward(namespace: Namespace, address: Address) -> _Forward:
