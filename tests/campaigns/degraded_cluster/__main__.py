@@ -6,6 +6,7 @@ lags: with all permissions, without each permission that it uses, with only thos
 """
 
 import argparse
+import math
 import os
 import re
 import sys
@@ -28,9 +29,13 @@ def main() -> int:
     for name in [name for name in os.environ if name.startswith("KCLI_")]:
         del os.environ[name]
     os.environ["COLUMNS"] = "1000"  # the rules compare whole sentences
+    from kcli import list_view
     from tests.campaigns.degraded_cluster.campaign import play_all
     from tests.campaigns.degraded_cluster.lines import CHANGES, VIEWS
 
+    # On a busy machine, a view would leave out figures of the truth.
+    list_view.PATIENCE_S = math.inf
+    list_view.CALL_MS = 60_000
     candidates = {"views": VIEWS, "changes": CHANGES, None: VIEWS + CHANGES}[arguments.kind]
     samples = {line: f"^{line.sample}$" for line in candidates if line.sample}
     chosen = [

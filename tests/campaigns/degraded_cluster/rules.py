@@ -25,8 +25,8 @@ TOPIC_READS = {"Metadata", "DescribeTopicPartitions"}
 DELETIONS = {"DeleteTopics", "DeleteRecords"}
 # What differs between two runs: times, figures that are derived from them, and the address of the first broker.
 VOLATILE = re.compile(
-    r"\d{4}-\d\d-\d\d[T ][\d:.]+Z?|\b\d{8}-\d{6}\b|\b\d{13}\b|\b\d+(\.\d+)? ?(ms|[smhd])\b( \d+[smh]\b)?|\d+ B/s"
-    r"|127\.0\.0\.1:\d+"
+    r"\d{4}-\d\d-\d\d[T ][\d:.]+Z?|\b\d{8}-\d{6}\b|\b\d{13}\b|\b\d+(\.\d+)? ?(ms|[smhd])\b( \d+[smh]\b)?( ago\b)?"
+    r"|\d+ B/s|127\.0\.0\.1:\d+"
 )
 VOLATILE_FIELDS = re.compile(r"(?i)seconds|time|ms$|^id$|^at$|epoch|watermark|since")
 
