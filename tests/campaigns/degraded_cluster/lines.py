@@ -80,20 +80,22 @@ OWN_ACLS = r"deny|^app:|^- |\.acls\.app"
 RATES = r"(?i)BytesPerSecond|sampled|traffic|^(\d+ )?before |^after |its share"
 # The rates of a new topic depend on its age.
 TRAFFIC = r"traffic|last TIME|--throughput|^(\d+|total) (>=)?0\.\d+ "
+# A topic's view sums up its ACLs, which differ for each account.
+ALLOWED = "^Allowed "
 
 VIEWS = [
     Line("topics --list", never="no topics"),
     Line("topics list", DESCRIBE, "orders", never="There are no topics", sample="without any permission"),
     Line("topics list --sizes", DESCRIBE, "orders", sample="without Topic:DescribeConfigs"),
     Line("topics list --traffic", DESCRIBE, "orders", varies=TRAFFIC),
-    Line("topics describe events --traffic", DESCRIBE, "events", varies=TRAFFIC),
+    Line("topics describe events --traffic", DESCRIBE, "events", varies=f"{TRAFFIC}|{ALLOWED}"),
     Line("topics --describe --topic orders", CONFIGS, "orders"),
     Line("topics --describe --unavailable-partitions", CONFIGS, "events"),
     Line("topics describe --under-replicated-partitions", CONFIGS, "events"),
     Line("topics describe --under-min-isr-partitions", CONFIGS, "events"),
-    Line("topics describe events --sizes", f"{CONFIGS} {CLUSTER}", "events"),
-    Line("topics describe users --sizes", f"{CONFIGS} {CLUSTER}", "users"),
-    Line("topics describe accounts --sizes", f"{CONFIGS} {CLUSTER}", "accounts"),
+    Line("topics describe events --sizes", f"{CONFIGS} {CLUSTER}", "events", varies=ALLOWED),
+    Line("topics describe users --sizes", f"{CONFIGS} {CLUSTER}", "users", varies=ALLOWED),
+    Line("topics describe accounts --sizes", f"{CONFIGS} {CLUSTER}", "accounts", varies=ALLOWED),
     Line("topics describe", CONFIGS, "events"),
     Line("get-offsets --topic events", DESCRIBE, "events"),
     Line("get-offsets orders --time earliest", DESCRIBE, "orders"),
