@@ -53,6 +53,7 @@ RELEASES = {
     "1.2.0": "efbacae96",
     "1.2.1": "7f814dc4e",
     "2.0.0": "9e18de336",
+    "3.0.0": "559accb60",
 }
 LAST_RELEASE = [*RELEASES][-1]
 BEFORE_CHANGES = (
