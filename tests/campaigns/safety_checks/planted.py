@@ -1509,7 +1509,7 @@ RECORD_FORMATS = (
     GuardBug(
         name="edits-are-ignored",
         file="kcli/commands/console_producer/schema_check.py",
-        old="if not self._has_format(part, data, record.headers, printed):",
+        old="if not self._raw_fields.has_format(part, data, record.headers, printed):",
         new="if False:",
         harm="the producer stores the old bytes of an edited line",
         tests=("tests/unit/kcli/commands/console_producer/test_schema_check.py",),

@@ -60,6 +60,9 @@ def test_a_purged_record_from_a_fast_clock_hides_no_newer_record(cluster, topic,
     run(cluster, f"delete-records {topic} --before-offset 1 --yes")
     assert run(cluster, f"get-offsets --topic {topic} --time=-3h")[0] == ""
     assert reset_offset(cluster, topic) == 3
+    for group in ("", f"--group {topic}"):
+        line = f"consume {topic} -n 1 -f %o -X auto.offset.reset=by_duration:PT3H {group}"
+        assert run(cluster, line)[0].strip() == "3"
     run(cluster, f"delete-records {topic} --before=-3h --yes")
     assert log_start(cluster, topic) == 3
 

@@ -5,6 +5,7 @@ from random import Random
 
 import pytest
 
+from kcli.clock import wall_clock_ms
 from tests.support.fake_brokers.segmented_log import STEP_MS, SegmentedLog, random_log
 from tests.support.running.consoles import fill
 from tests.support.thorough import seeds
@@ -102,6 +103,17 @@ def test_a_search_counts_the_matches_that_the_time_excludes(kcli):
 def test_a_tail_drops_nothing_after_its_start(kcli):
     write(kcli, 0, "50", 1, 2, 1, -1)
     assert kcli("consume t --since 1970-01-01T00:02Z --grep m --max 3")[0] == b"m2\nm1\nm-1\n"
+
+
+def test_a_reset_by_duration_finds_the_record_that_the_broker_misses(kcli):
+    log = SegmentedLog()
+    log.append([wall_clock_ms()], b"purged")
+    log.append([0], b"old")
+    log.roll()
+    log.append([wall_clock_ms()], b"new")
+    log.purge(1)
+    kcli.cluster.set_log(("t", 0), log)
+    assert kcli("consume t --max 1 -X auto.offset.reset=by_duration:PT1H")[::2] == (b"new\n", 0)
 
 
 def test_reading_to_the_end_needs_an_end(kcli):
