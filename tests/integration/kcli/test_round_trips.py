@@ -50,14 +50,21 @@ PREVIEW_BUDGETS = {
     "delete-records orders --before latest": 17,
     "configs alter orders retention.ms=1": 21,
     "configs alter orders retention.bytes=1": 21,
+}
+# The views of a terminal.
+VIEW_BUDGETS = {
+    "topics": 7,
+    "topics orders": 11,
+    "groups": 8,
+    "groups group-0": 9,
+    "lag": 11,
+    "transactions": 5,
     "brokers": 7,
     "brokers 1": 7,
     "configs": 5,
     "quotas": 3,
     "features": 3,
 }
-# The views of a terminal.
-VIEW_BUDGETS = {"topics": 7, "topics orders": 11, "groups": 8, "groups group-0": 9, "lag": 11, "transactions": 5}
 # The longest poll also sets the throttles, and starts the moves.
 POLL_BUDGET = 20
 
