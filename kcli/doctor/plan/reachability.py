@@ -184,11 +184,12 @@ def _dead_broker_remedy(broker: int, snapshot: Snapshot) -> tuple[str, tuple[tup
     advice += "replicas, only if the broker has failed permanently:"
     affected = ("topics", "describe", "--under-replicated-partitions", "--unavailable-partitions")
     rules = snapshot.policy.rules
-    if any(
+    lacks_brokers_for_drain = any(
         len(partition.replicas) > len(rules[topic].brokers & snapshot.alive if topic in rules else snapshot.alive)
         for (topic, _), partition in snapshot.partitions
         if broker in partition.replicas
-    ):  # too few brokers are left for a drain
+    )
+    if lacks_brokers_for_drain:
         return "Start it, or replace it with a new broker that has its id. To list the affected partitions:", (
             affected,
         )
