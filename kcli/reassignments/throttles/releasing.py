@@ -57,7 +57,7 @@ class Scope(NamedTuple):
         """Whether the command verifies, cancels or withdraws a plan that this machine has started."""
         return self.is_partial or (self.plan is not None and self.foreign is None)
 
-    def claiming(self, entries: Entries, configs: ThrottleConfigs) -> Entries:
+    def claiming(self, entries: Entries, configs: ThrottleConfigs) -> list[RecordedReassignment]:
         """Return the entries with the claims that count: those of the command's own plan, and those that stand."""
         return [
             entry
