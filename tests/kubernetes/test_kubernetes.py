@@ -231,7 +231,12 @@ def test_a_schema_registry_is_reached_inside_and_outside_the_namespace(kafka, tm
     service = resource("Service", "registry", spec={"selector": {"app": "registry"}, "ports": [{"port": 8081}]})
     kafka.kubernetes.create("kafka", service)
     kafka.kubernetes.start_pod("kafka", "registry-0", {"app": "registry"}, {8081: port})
-    with brokers.Broker(tmp_path / "registry", {"schema.registry.listener": f"127.0.0.1:{port}"}):
+    node = brokers.Broker(tmp_path / "registry", {"schema.registry.listener": f"127.0.0.1:{port}"})
+    # Without authentication, a registry responds only under the names that its broker advertises.
+    node.properties["listeners"] += f",POD://127.0.0.1:{free_port()}"
+    node.properties["advertised.listeners"] += ",POD://registry:9092"
+    node.properties["listener.security.protocol.map"] += ",POD:PLAINTEXT"
+    with node:
         for url in ("http://registry:8081", f"http://localhost:{port}"):
             kcli(f"context set prod -b {BOOTSTRAP}:9092 {PROXY} --schema-registry {url}")
             kcli("schemas list")
