@@ -380,5 +380,5 @@ def test_an_older_schema_among_later_records_never_becomes_the_latest_unasked(
 @pytest.mark.long
 def test_a_schema_that_evolves_between_copies_causes_no_warning(source, target, copy) -> None:
     topic = produce_two_versions(source)
-    for selection in ("--until-offset 1", "--from-offset 1", "--from-offset 0 --until-offset 1 --yes"):
+    for selection in ("--until-offset 1", "--from-offset 1", "--from-offset 0 --until-offset 1 --allow-duplicates"):
         assert copy(f"{topic} --schemas {selection}")["warnings"] == []
