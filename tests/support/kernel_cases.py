@@ -111,7 +111,7 @@ def outcomes(loaded: Kernels, data: bytes) -> dict[str, object]:
     view = memoryview(data)
     body = data[HEADER_SIZE:]
     all_fields = [record.KEY, b"|", record.VALUE, record.OFFSET, record.TIMESTAMP, record.KEY_SIZE, record.VALUE_SIZE]
-    statistics = "key_count value_count data_size has_zero_key has_zero_value has_headers is_padded"
+    statistics = "key_count value_count data_size has_zero_key has_zero_value has_headers is_padded has_overlong_varint"
 
     def summary() -> list[Any]:
         result = batch.BatchSummary()

@@ -16,6 +16,7 @@ from kcli_protocol import kernels
 from kcli_protocol.errors import Rejected
 from kcli_protocol.records import batch_kernel, body, build, record_kernel
 from kcli_protocol.records.batch import HEADER_SIZE, Record, crc32c, header
+from kcli_protocol.records.record_validation import check_records
 from tests.support import kernel_cases
 from tests.support.kernel_cases import ANY_TIME, NOW_MS, Kernels, fields, outcomes, random_input, random_log, varint
 from tests.support.thorough import seeds
@@ -174,6 +175,19 @@ def test_a_produced_batch_is_checked_against_the_limits_of_its_topic(loaded: Ker
     assert [scan(15, 10, 20), scan(-1, 12), scan(12, -1), scan(-1)] == [20, 12, 12, -1]
     assert [scan(15, 9), scan(15, 21), scan(-1, -2), scan(15, needs_keys=True)] == [None] * 4
     assert loaded.record.scan_records(batch_of(raw_record(0, 1)), False, *ANY_TIME) is None
+
+
+def test_a_produced_length_has_at_most_five_bytes_as_in_java(loaded: Kernels) -> None:
+    five, six = (batch_of(raw_record(content=varint(-1, padding) + b"\1\0")) for padding in (4, 5))
+    assert loaded.record.scan_records(five, False, *ANY_TIME) is not None
+    assert loaded.record.scan_records(six, False, *ANY_TIME) is None
+    with pytest.raises(Rejected, match="a varint of more than five bytes"):
+        check_records(six, header(six))
+    assert [record.key for record in loaded.record.RecordReader(six)] == [None]  # one that is stored stays readable
+
+
+def test_a_produced_timestamp_may_have_more_than_five_bytes(loaded: Kernels) -> None:
+    assert loaded.record.scan_records(batch_of(raw_record(1 << 50), base_ms=0), False, *ANY_TIME) == 1 << 50
 
 
 def test_a_batch_is_filled_up_to_exactly_its_size(loaded: Kernels) -> None:
