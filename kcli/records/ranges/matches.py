@@ -90,19 +90,14 @@ class NewestSearch:
         self._source = source
         self._matcher = matcher
         partitions = {part.topic_partition for part in ranges if part.length}
-        newest = {
-            partition.partition: Landmark(record.offset, record.timestamp)
-            for partition, record in source.newest_records(partitions).items()
-        }
-        self.progress = Ranking[FoundRecord](
-            ranges, limit, newest, partition_share(len(partitions)), read_to_end=read_to_end
-        )
+        self.progress = Ranking[FoundRecord](ranges, limit, partition_share(len(partitions)), read_to_end=read_to_end)
         _limit_fetches(source, len(partitions))
 
     def rounds(self) -> Iterator[list[FoundRecord] | None]:
         """Yield the matches that have a look-ahead behind them after each round, and None during a long round."""
         while pieces := self.progress.next_pieces():
             yield from self._read_pieces(pieces)
+            self._check_order()
             yield self.progress.take()
 
     def all_matches(self) -> list[FoundRecord]:
@@ -110,7 +105,16 @@ class NewestSearch:
         while pieces := self.progress.next_pieces():
             for _ in self._read_pieces(pieces):
                 pass
+            if not self.progress.next_pieces():
+                self._check_order()
         return self.progress.take()
+
+    def _check_order(self) -> None:
+        if times := self.progress.doubts():
+            records = self._source.first_records(times).items()
+            self.progress.add_landmarks(
+                {partition.partition: Landmark(record.offset, record.timestamp) for partition, record in records}
+            )
 
     def _read_pieces(self, requested: Sequence[OffsetRange]) -> Iterator[None]:
         pieces = {piece.topic_partition: piece for piece in requested}

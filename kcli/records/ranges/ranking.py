@@ -1,7 +1,7 @@
 """Finds the matches with the highest timestamps in partitions that are read backwards, and decides what to read. Pure.
 
 Timestamps can be out of order. So a partition is read until a whole look-ahead has no record that is newer than the
-worst of the matches that are needed.
+worst of the matches that are needed. That look-ahead is short, unless the broker finds a newer record further back.
 """
 
 import heapq
@@ -13,6 +13,7 @@ from itertools import groupby, takewhile
 from operator import attrgetter
 from typing import NamedTuple
 
+from kcli.client.model import TopicPartition
 from kcli.records.ranges.merge import GROWTH, Match, piece_bytes
 from kcli.records.ranges.offset_range import LATE_MS, OffsetRange, merged
 
@@ -20,6 +21,7 @@ from kcli.records.ranges.offset_range import LATE_MS, OffsetRange, merged
 LOOK_AHEAD_BYTES = 500_000  # of all partitions together
 MIN_PARTITION_BYTES = 4_000
 MIN_RECORDS = 2  # so that one large record is never a whole look-ahead
+MAX_TIME_MS = 2**63 - 1
 SPARE = 1.1  # a piece is larger by this factor than its estimate requires, which saves a round
 
 
@@ -43,17 +45,15 @@ class _Partition:
 
     ranges      the offsets to search, in ascending order. Earlier pages have returned the matches between them
     unread      the offsets from the start of `ranges` up to the last piece
-    newest      the log's record with the highest timestamp, if it is known
-    reached_ms  the highest timestamp that has been read
+    newer       a record further back that the broker has found to be newer than some matches
     taken       the offsets of the matches that have been returned
     """
 
-    def __init__(self, ranges: Sequence[OffsetRange], step: int, newest: Landmark | None) -> None:
+    def __init__(self, ranges: Sequence[OffsetRange], step: int) -> None:
         self.ranges = ranges
         self.unread = ranges[0]._replace(end=ranges[-1].end)
         self.step = step  # the offsets of the last piece, or of the first
-        self.newest = newest
-        self.reached_ms = -1
+        self.newer: Landmark | None = None
         self.taken: list[int] = []
         self.blocks = deque[Block]()  # at most a look-ahead; the block that was read last comes first
         self.is_window_full = False
@@ -95,25 +95,16 @@ class _Candidate[Item](NamedTuple):
 class Ranking[Item]:
     """Keeps the `limit` newest matches in ranges of one topic. A partition can have several ranges.
 
-    newest  the record with the highest timestamp of some partitions. While it is unread, and newer than all that has
-            been read, the log is known to be out of order, and its look-ahead is `disorder_bytes`
+    disorder_bytes  the look-ahead of a partition that is known to have a newer record further back
     """
 
     def __init__(
-        self,
-        ranges: Sequence[OffsetRange],
-        limit: int,
-        newest: Mapping[int, Landmark] = {},
-        disorder_bytes: int = 0,
-        *,
-        read_to_end: bool = False,
+        self, ranges: Sequence[OffsetRange], limit: int, disorder_bytes: int = 0, *, read_to_end: bool = False
     ) -> None:
         by_partition = {number: [*parts] for number, parts in groupby(merged(ranges), attrgetter("partition"))}
         count = max(1, len(by_partition))
         step = max(MIN_RECORDS, 2 * limit // count)
-        self._partitions = {
-            number: _Partition(parts, step, newest.get(number)) for number, parts in by_partition.items()
-        }
+        self._partitions = {number: _Partition(parts, step) for number, parts in by_partition.items()}
         self._share = max(MIN_PARTITION_BYTES, LOOK_AHEAD_BYTES // count)
         self._disorder_bytes = max(self._share, disorder_bytes)
         self._read_to_end = read_to_end
@@ -126,8 +117,7 @@ class Ranking[Item]:
         """Return the offset ranges to read next; none if the newest matches are known."""
         if not self._needed:
             return []
-        may_stop = len(self._best) == self._needed and not self._read_to_end
-        worst_ms = self._best[0].time_ms if may_stop else -math.inf
+        worst_ms = self._worst_ms()
         return [
             self._next_piece(partition, worst_ms)
             for partition in self._partitions.values()
@@ -160,7 +150,6 @@ class Ranking[Item]:
         partition.unread = partition.unread._replace(end=max(ends, default=partition.unread.start))
         partition.step = piece.length
         newest_ms = max((block.newest_ms for block in blocks), default=-1)
-        partition.reached_ms = max(partition.reached_ms, newest_ms)
         partition.last_piece = Block(
             newest_ms, sum(block.size for block in blocks), sum(block.records for block in blocks)
         )
@@ -175,6 +164,27 @@ class Ranking[Item]:
             if partition.is_window_full:
                 break
         partition.blocks = window
+
+    def doubts(self) -> dict[TopicPartition, int]:
+        """Return the times to look up before `take`: an unread record at such a time would beat one of its matches."""
+        horizon_ms = self._horizon_ms()
+        times_ms = [candidate.time_ms for candidate in self._best if candidate.time_ms >= horizon_ms]
+        if not times_ms:
+            return {}
+        time_ms = min(max(0, min(times_ms) + LATE_MS + 1), MAX_TIME_MS)
+        return {
+            partition.unread.topic_partition: time_ms
+            for partition in self._partitions.values()
+            if partition.unread.length > 0 and not self._is_out_of_order(partition)
+        }
+
+    def add_landmarks(self, first_records: Mapping[int, Landmark]) -> None:
+        """Take the answers to `doubts`, by partition. An unread record among them lengthens its look-ahead."""
+        for number, record in first_records.items():
+            partition = self._partitions[number]
+            partition.newer = record
+            if self._is_out_of_order(partition):
+                partition.is_window_full = False
 
     def take(self) -> list[Item]:
         """Remove and return the matches that no unread record is expected to beat, the newest first."""
@@ -214,12 +224,17 @@ class Ranking[Item]:
     def _horizon_ms(self) -> float:
         return max((partition.horizon_ms() for partition in self._partitions.values()), default=-math.inf)
 
+    def _worst_ms(self) -> float:
+        """Return the timestamp that an unread record must exceed to be needed."""
+        may_stop = self._best and len(self._best) == self._needed and not self._read_to_end
+        return self._best[0].time_ms if may_stop else -math.inf
+
+    def _is_out_of_order(self, partition: _Partition) -> bool:
+        newer = partition.newer
+        return bool(newer and 0 <= newer.offset < partition.unread.end and newer.time_ms > self._worst_ms() + LATE_MS)
+
     def _look_ahead_bytes(self, partition: _Partition) -> int:
-        newest = partition.newest
-        unread = partition.unread
-        if newest and unread.start <= newest.offset < unread.end and newest.time_ms > partition.reached_ms + LATE_MS:
-            return self._disorder_bytes
-        return self._share
+        return self._disorder_bytes if self._is_out_of_order(partition) else self._share
 
     def _next_piece(self, partition: _Partition, worst_ms: float) -> OffsetRange:
         last = partition.last_piece

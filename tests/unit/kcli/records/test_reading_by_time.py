@@ -177,6 +177,16 @@ def test_large_old_records_at_the_end_do_not_hide_the_newest(cluster, replayed):
     assert newest.record.offset == 3
 
 
+@pytest.mark.parametrize("is_streamed", [False, True])
+@pytest.mark.parametrize("until_ms", [None, 35 * STEP_MS])
+def test_a_backfill_before_the_last_record_does_not_hide_the_newest(cluster, until_ms, is_streamed):
+    cluster.set_log(T0, log_of(20, 21, 22, 23, *range(5), 30, *[40] * (until_ms is not None), value=MEGABYTE))
+    with opened(cluster) as source:
+        search = NewestSearch(source, source.resolve([T0], Bounds(until_ms=until_ms)), 3, ALL)
+        rounds = search.rounds() if is_streamed else [search.all_matches()]
+        assert [match.record.offset for matches in rounds for match in matches or ()] == [9, 3, 2]
+
+
 def test_a_copy_that_has_ended_at_a_commit_marker_can_continue(cluster):
     cluster.set_log(T0, log_of(1, "30", 2, 30))
     with opened(cluster) as source:
