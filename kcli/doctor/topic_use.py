@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 
 from kcli.client.admin import Admin
-from kcli.client.admin.time_lookup import MissedRecord, check_no_record, read_batch_times
+from kcli.client.admin.time_lookup import MissedRecord, check_no_record, find_untimed
 from kcli.client.model import Topic, TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, FailedItem
 from kcli.client.model.results import successes
@@ -74,8 +74,8 @@ def _possibly_recent_topics(
             failed[partition] = record
     last_offsets = {partition: ends[partition] - 1 for partition in proven if partition.topic not in topics}
     with request_trace.optional_requests():
-        last_batches = successes(read_batch_times(admin, last_offsets))
-    return topics | {partition.topic for partition, batch in last_batches.items() if batch.is_untimed}
+        untimed = successes(find_untimed(admin, last_offsets))
+    return topics | {partition.topic for partition, is_untimed in untimed.items() if is_untimed}
 
 
 def _read_topics(admin: Admin, failed: Failed) -> set[str]:

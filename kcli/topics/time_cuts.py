@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from kcli.client.admin.time_lookup import MAX_BYTES, Logs, check_no_record, find_first_records, read_batch_times
+from kcli.client.admin.time_lookup import MAX_BYTES, Logs, check_no_record, find_first_records, find_untimed
 from kcli.client.model import TopicPartition
 from kcli.client.model.results import successes
 from kcli.errors import BrokerError, Failure
@@ -53,11 +53,11 @@ def unknown_offset(partition: TopicPartition, error: BrokerError) -> Failure:
 def _check_last_deleted(logs: Logs, cuts: Mapping[TopicPartition, int]) -> None:
     """Brokers pass over records without a timestamp, which may have arrived just now."""
     last_offsets = {partition: cut - 1 for partition, cut in cuts.items() if cut > 0}
-    for partition, batch in read_batch_times(logs, last_offsets).items():
-        if isinstance(batch, BrokerError):
-            if batch.code not in UNREAD_ERRORS:
-                raise unknown_offset(partition, batch)
-        elif batch.is_untimed:
+    for partition, is_untimed in find_untimed(logs, last_offsets).items():
+        if isinstance(is_untimed, BrokerError):
+            if is_untimed.code not in UNREAD_ERRORS:
+                raise unknown_offset(partition, is_untimed)
+        elif is_untimed:
             raise _unknown_age(partition, last_offsets[partition])
 
 

@@ -8,7 +8,7 @@ record, and Kafka before 3.0 lacks it; then the log's last batch decides. If eit
 its start. As for brokers, transaction markers and aborted records count as records.
 """
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import batched
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
@@ -22,6 +22,7 @@ from kcli_protocol.special_timestamps import EARLIEST, LATEST, MAX_TIMESTAMP
 
 if TYPE_CHECKING:
     from kcli.client.pipeline.decoding import FetchedBatch
+    from kcli_protocol.records.batch import Record
 
 MAX_BYTES = 1 << 30  # read in search of a record that a broker has missed
 PROOF_BYTES = 16 << 20  # a usual `proof_bytes`: small logs get exact answers, and large idle logs stay cheap
@@ -65,13 +66,6 @@ class MissedRecord(BrokerError):
         else:
             message += " Finding it requires Read permission on the topic."
             super().__init__(ErrorCode.TOPIC_AUTHORIZATION_FAILED, message, OFFSET_ADVICE)
-
-
-class BatchTime(NamedTuple):
-    """What the header of a batch says about its records."""
-
-    max_timestamp_ms: int
-    is_untimed: bool
 
 
 type FirstRecords = dict[TopicPartition, FirstRecord | BrokerError]
@@ -120,13 +114,13 @@ def check_no_record(
 
     unproven: dict[TopicPartition, FirstRecord] = {}
     last_offsets = {partition: ranges[partition][-1] for partition in sorted(ranges.keys() - newer)}
-    for partition, last in read_batch_times(logs, last_offsets).items():
+    for partition, last in _batches_at(logs, last_offsets):
         if isinstance(last, BrokerError):
             results[partition] = last
-        elif last.max_timestamp_ms >= times[partition]:
+        elif last.head.max_timestamp >= times[partition]:
             newer.append(partition)
         else:
-            untimed_offset = last_offsets[partition] if last.is_untimed else None
+            untimed_offset = last_offsets[partition] if _is_untimed(last) else None
             unproven[partition] = FirstRecord(-1, is_proven=False, untimed_offset=untimed_offset)
 
     if ends is None:
@@ -176,19 +170,27 @@ def corrected(
     return results
 
 
-def read_batch_times(
+def find_untimed(logs: Logs, offsets: Mapping[TopicPartition, int]) -> dict[TopicPartition, bool | BrokerError]:
+    """Return whether the record at each offset, or the first record of its batch, has no timestamp."""
+    results: dict[TopicPartition, bool | BrokerError] = {}
+    for partition, batch in _batches_at(logs, offsets):
+        if isinstance(batch, BrokerError):
+            results[partition] = batch
+        elif isinstance(records := _records(batch), BrokerError):
+            results[partition] = records
+        else:
+            results[partition] = _is_untimed(batch) or any(record.timestamp < 0 for record in records[:1])
+    return results
+
+
+def _batches_at(
     logs: Logs, offsets: Mapping[TopicPartition, int]
-) -> dict[TopicPartition, BatchTime | BrokerError]:
-    """Read the batch that has each offset, or the next batch if compaction has removed it."""
-    results: dict[TopicPartition, BatchTime | BrokerError] = {}
+) -> Iterator[tuple[TopicPartition, FetchedBatch | BrokerError]]:
+    """Yield the batch that has each offset, or the next batch if compaction has removed it."""
     positions = dict(offsets)
     for partition, batches in _read(logs, positions):
         del positions[partition]
-        if isinstance(batches, BrokerError):
-            results[partition] = batches
-        else:
-            results[partition] = BatchTime(batches[0].head.max_timestamp, _is_untimed(batches[0]))
-    return results
+        yield partition, batches if isinstance(batches, BrokerError) else batches[0]
 
 
 class _LogBounds(NamedTuple):
@@ -256,14 +258,20 @@ def _answer_in(
 ) -> FirstRecord | BrokerError | None:
     """Return the result of a search that has reached this batch, or None if the search has to continue."""
     if batch.head.max_timestamp >= time_ms:
-        try:
-            records = batch.records()
-        except Failure as failure:
-            return BrokerError(ErrorCode.CORRUPT_MESSAGE, failure.message)
+        records = _records(batch)
+        if isinstance(records, BrokerError):
+            return records
         for record in records:
             if record.timestamp >= time_ms:
                 return FirstRecord(record.offset, record.timestamp, untimed_offset=untimed_offset)
     return FirstRecord(-1, untimed_offset=untimed_offset) if batch.end >= end else None
+
+
+def _records(batch: FetchedBatch) -> Sequence[Record] | BrokerError:
+    try:
+        return batch.records()
+    except Failure as failure:
+        return BrokerError(ErrorCode.CORRUPT_MESSAGE, failure.message)
 
 
 def _is_untimed(batch: FetchedBatch) -> bool:

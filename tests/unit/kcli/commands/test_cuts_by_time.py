@@ -81,6 +81,14 @@ def test_records_without_a_timestamp_are_not_deleted_by_time(segments, tmp_path)
     assert "Nothing was deleted. Use --before-offset N" in err
 
 
+@pytest.mark.parametrize("timestamps", [[10, -1], [10, -1, 40]], ids=["last", "before the cut"])
+def test_a_record_without_a_timestamp_is_found_inside_its_batch(timestamps):
+    log = SegmentedLog()
+    log.append(timestamps)
+    with pytest.raises(Failure, match="without a timestamp near offset 1"):
+        time_cuts.deletion_offsets(SegmentedLogs({ORDERS: log}), {ORDERS: log.end}, 30)
+
+
 def test_a_deletion_without_read_permission_needs_the_brokers_proof():
     log = log_of([10, 20])
     assert time_cuts.deletion_offsets(SegmentedLogs({ORDERS: log}, may_read=False), {ORDERS: 2}, 30) == {ORDERS: 2}
@@ -104,6 +112,12 @@ def test_a_reset_finds_the_record_that_the_broker_misses(line, tmp_path):
     _, err, code = run([*line.split(), "--to-datetime", "2023-11-14T11:00:00.000"], script.world, tmp_path)
     assert code == 0, err
     assert (script.world.committed | script.world.begins)[RESETS[line]][ORDERS].offset == 3
+
+
+def test_a_reset_that_may_not_check_the_time_advises_an_offset():
+    failed = {}
+    assert list_offsets_at_time(SegmentedLogs({ORDERS: purged()}, may_read=False), [ORDERS], RECENT, failed) == ({}, [])
+    assert failed[ORDERS].message.endswith("Read permission on the topic. Specify an offset instead of a time.")
 
 
 def test_get_offsets_prints_the_brokers_answer_and_reports_that_it_is_false(tmp_path):
