@@ -68,6 +68,7 @@ def _topic_losses(admin: Admin, topics: Mapping[str, Configs], changes: ConfigCh
         if name in known:
             brokers = defaults.of_topic(placed[name], known[name]) if name in placed else [NO_DEFAULTS]
             loss = _losses({name: plan.change_of_topic(known[name], new, brokers)})
+            loss = loss._replace(shared_defaults=plan.shared_defaults(brokers))
             if plan.ignores_retention(known[name], new, brokers):
                 loss = loss._replace(compacted_only=(name,))
         else:

@@ -3,8 +3,10 @@
 from kcli.changes.effects import render, retention
 from kcli.changes.effects.amounts import DoomedRecords
 from kcli.changes.effects.impact import impact_lines
-from kcli.changes.effects.plan import Effect, Losses
+from kcli.changes.effects.plan import RETENTION, Effect, Losses
+from kcli.client.model import ConfigResource
 from kcli.command_line import prompts
+from kcli.commands.configs.entities import ConfigsEdit
 from kcli.commands.configs.resources import EntityConfigs, Values
 from kcli.errors import few_of
 from kcli.topics.plan import internal_topics
@@ -41,6 +43,15 @@ class LossPreview:
         self.has_losses = self.harms_internal_topic or self._losses.effect is not Effect.NONE
         self.no_effect_lines = render.no_effect(self._losses.compacted_only)
         self.lines = render.retention_lines(self._losses) + internal_topics.warnings(self._harmed)
+
+    def with_replica_defaults(self, edit: ConfigsEdit) -> ConfigsEdit:
+        """Show the retention that a topic's replicas inherit now, not that of the broker which has described it."""
+        if not self._topics or (losses := self._shown.get(ConfigResource("topic", edit.entities.names[0]))) is None:
+            return edit
+        unset = [name for name in RETENTION if name in edit.defaults and edit.former.get(name) is None]
+        others = {name: value for name, value in edit.defaults.items() if name not in unset}
+        shared = {name: str(value) for name, value in losses.shared_defaults.items() if name in unset}
+        return edit._replace(defaults=others | shared)
 
     def impact_lines(self) -> list[str]:
         """Return the lines that list the affected topics, unless one is changed, the freed space, and the groups."""

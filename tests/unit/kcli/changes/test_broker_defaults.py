@@ -85,6 +85,13 @@ def test_a_change_is_compared_on_each_broker_with_a_replica(script, declined, li
     assert (was_asked, (loss or "") in output) == (loss is not None, True), output
 
 
+@pytest.mark.parametrize(
+    ("topic", "before"), [("brief", "not set (1h 0m)"), ("events", "not set (7d 0h)"), ("mixed", "not set")]
+)
+def test_a_preview_shows_the_default_that_all_replicas_have(declined, topic, before):
+    assert f"retention.ms: {before} -> 86400000" in declined(f"configs alter {topic} retention.ms=1d --dry-run")[0]
+
+
 def test_a_deleted_override_gives_way_to_the_shortest_default(script, declined):
     script("set mixed retention.ms=86400000\nset events retention.ms=86400000")
     assert "older than 1h 0m: up to 7 now." in declined("configs alter mixed --delete-config retention.ms")[0]
