@@ -38,6 +38,7 @@ class Version(NamedTuple):
             SOURCES.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=SOURCES) as unfinished:
                 check_out(RELEASES[name], Path(unfinished, "source"))
+                _compile_kernels(Path(unfinished, "source"))
                 Path(unfinished, "source").rename(source)
         return cls(name, source)
 
@@ -51,6 +52,12 @@ class Version(NamedTuple):
             "PYTHONHASHSEED": "0",
             "COLUMNS": "200",
         }
+
+
+def _compile_kernels(source: Path) -> None:
+    """With interpreted kernels, a release's benchmarks would print a warning that the checkout's lack."""
+    if (source / "server" / "kcli_protocol" / "kernels.py").exists():
+        subprocess.run([sys.executable, "hatch_build.py", "kernels"], cwd=source, check=True)
 
 
 class Caller(Enum):
