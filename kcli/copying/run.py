@@ -31,6 +31,7 @@ from kcli.text.joining import join_lines
 from kcli_protocol.special_timestamps import LATEST
 
 if TYPE_CHECKING:
+    from kcli.copying.group_check import GroupCheck
     from kcli.copying.group_move import GroupMove
     from kcli.copying.schema_plan import SchemaPlan
 
@@ -74,7 +75,7 @@ class _CopyRun:
         state = state._replace(partitioners=self._router.partitioners)
         if request.groups and schemas and earlier:
             schemas.check_copied_keys(earlier.history.ranges)
-        groups = self._plan_groups(copy_plan, earlier) if request.groups else None
+        group_check, group_move = self._plan_groups(copy_plan, earlier) if request.groups else (None, None)
         self._router.check_key_order(copy_plan)
         if not request.dry_run:
             confirm_size(copy_plan.estimate, yes=request.yes)
@@ -84,7 +85,7 @@ class _CopyRun:
         )
         if request.dry_run:
             report = self._preview(copy_plan)
-            return groups.with_preview(report) if groups else report
+            return group_check.with_preview(report) if group_check else report
         self._risks.confirm_copy()
         self._risks.show_plan(render.plan_lines(copy_plan, dry_run=False))
         # The confirmation prompt may have waited for a long time.
@@ -96,12 +97,12 @@ class _CopyRun:
         run_journal = run_journal or self._open_journal()
         created = state.history.created_topics | creator.planned.keys() | self._created_before_restart(run_journal)
         history = state.history._replace(created_topics=frozenset(created))
-        if groups:  # the records that have arrived since are then checked with those among the copies
-            history = history.with_starts(groups.checked_ends)
+        if group_check:  # the records that have arrived since are then checked with those among the copies
+            history = history.with_starts(group_check.checked_ends)
         state = state._replace(history=self._with_target_starts(history, copy_plan))
         transfer = Transfer(request, clusters, self._risks, self._retention, self._bar)
         report, state = transfer.run(copy_plan, run_journal, state, schemas)
-        return self._complete_move(report, state, groups, creator, run_journal) if groups else report
+        return self._complete_move(report, state, group_move, creator, run_journal) if group_move else report
 
     def _preview(self, copy_plan: CopyPlan) -> Report:
         """Return the report of a dry run, with every risk for which the copy would ask. Raises Failure."""
@@ -160,14 +161,18 @@ class _CopyRun:
             for warning in self._clusters.source.open_transactions(self._clusters.partitions):
                 self._risks.warn(warning)
 
-    def _plan_groups(self, copy_plan: CopyPlan, earlier: CopyState | None) -> GroupMove:
+    def _plan_groups(self, copy_plan: CopyPlan, earlier: CopyState | None) -> tuple[GroupCheck, GroupMove]:
         """Check that the groups can follow the copy. Raises Failure."""
         # Most copies move no groups.
+        from kcli.copying.following_groups import FollowingGroups
+        from kcli.copying.group_check import GroupCheck
         from kcli.copying.group_move import GroupMove
 
-        groups = GroupMove(self._request, self._clusters, self._risks, copy_plan, earlier, self._router.moves_keys)
-        groups.check()
-        return groups
+        request, clusters = self._request, self._clusters
+        groups = FollowingGroups(request, clusters, copy_plan.routes, earlier, self._router.moves_keys)
+        group_check = GroupCheck(request, clusters, self._risks, copy_plan, earlier, groups)
+        group_check.check()
+        return group_check, GroupMove(request, clusters, self._risks, groups)
 
     def _with_target_starts(self, history: CopyHistory, copy_plan: CopyPlan) -> CopyHistory:
         """Note where the copies begin in the target partitions that no earlier run has known. Raises Failure."""

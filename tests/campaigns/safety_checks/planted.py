@@ -429,8 +429,8 @@ KEEPING_DATA = (
     ),
     GuardBug(
         name="a-group-with-members-is-moved",
-        file="kcli/copying/group_move.py",
-        old="self._active = _active_groups(active_sides, self._pending)",
+        file="kcli/copying/group_check.py",
+        old="self._active = active_groups(groups.active_sides, self._pending)",
         new="self._active = {}",
         harm="a cutover begins while the consumers still read the source",
         tests=("tests/conformance/test_copy_groups.py::test_groups_leave_a_read_only_cluster_only_without_members",),
