@@ -150,6 +150,7 @@ class DuplicateSearch(NamedTuple):
     has_journal        whether earlier runs of this copy are known
     rate               the limit in bytes per second
     own_producers      the producers of earlier runs, whose records in the target are ignored
+    has_moved_groups   whether the applications have used the target, so that its records may have been copied back
     """
 
     source: RangeSource
@@ -161,6 +162,7 @@ class DuplicateSearch(NamedTuple):
     rate: int | None
     bar: ReadProgressBar
     own_producers: frozenset[int] = frozenset()
+    has_moved_groups: bool = False
 
     def search(self, ranges: Sequence[OffsetRange], logs: Sequence[OffsetRange], *, is_compacted: bool) -> Findings:
         """Return the risks of copying `ranges` to the topic whose partitions have the offsets `logs`."""
@@ -200,7 +202,9 @@ class DuplicateSearch(NamedTuple):
         if not self.filter.selects_all:
             originals = [record for record in originals if self._may_select(chunk.topic, record)]
         if originals:
-            target.read_back_to(min(record.timestamp for record in originals))
+            # With LogAppendTime, a record that was copied back is newer than its original in the target.
+            may_be_older = self.has_moved_groups and chunk.has_append_time
+            target.read_back_to(-1 if may_be_older else min(record.timestamp for record in originals))
             index.compare(originals)
 
     def _may_select(self, topic: str, record: FastRecord) -> bool:

@@ -77,7 +77,10 @@ class GroupMove:
                 self._risks.warn(sentence)
             else:
                 results[group] = GroupResult(group, (), f"{sentence}\n{render.USE_EMPTY_TOPIC} {render.SKIP_ANYWAY}")
-        results |= {group: self._settled(group, state) for group in source_offsets.keys() - pending.keys()}
+        for group in source_offsets.keys() - pending.keys():
+            offsets = self._groups.source_offsets[group]
+            current = {tp: self._groups.target_offsets[group][tp].offset for tp in self._groups.targets(offsets)}
+            results[group] = self._at_offsets(group, current, offsets, state)
         if any(result.problem is None for result in results.values()):
             self._confirm_left_records(state)
         for group, problem in self._changed_groups(source_offsets, pending).items():
@@ -95,6 +98,8 @@ class GroupMove:
         for group, offsets in pending.items():
             if results[group].problem is None:
                 self.moved_groups[group] = MovedGroup(first_unread_offsets(offsets), results[group].target_offsets)
+                if kept := self._kept_offsets(results[group]):
+                    results[group] = self._at_offsets(group, {**results[group].target_offsets, **kept}, offsets, state)
         return [results[group] for group in source_offsets]
 
     def _positions(self, source_offsets: OffsetsByGroup, state: CopyState) -> dict[str, GroupResult]:
@@ -141,18 +146,21 @@ class GroupMove:
             return GroupResult(group, (), render.no_positions(unknown))
         return GroupResult(group, moves, target_offsets=target_offsets)
 
-    def _settled(self, group: str, state: CopyState) -> GroupResult:
-        offsets = self._groups.source_offsets[group]
-        current = {tp: self._groups.target_offsets[group][tp].offset for tp in self._groups.targets(offsets)}
+    def _at_offsets(
+        self, group: str, target_offsets: Mapping[TopicPartition, int], offsets: SourceOffsets, state: CopyState
+    ) -> GroupResult:
+        """Return the result of a group that an earlier run has moved, and that continues at `target_offsets`."""
         moves = []
         for tp, committed in offsets.items():
             target_offset = backlog = None
             if not self._groups.moves_keys(tp):
                 target = self._groups.finder.target_of(tp)
-                target_offset = current[target]
+                target_offset = target_offsets[target]
                 backlog = max(state.written[target].offset - target_offset, 0) if target in state.written else 0
             moves.append(PartitionMove(tp, committed and committed.offset, target_offset, backlog))
-        return GroupResult(group, moves, target_offsets=current, is_moved_earlier=True)
+        current = self._groups.target_offsets[group]
+        is_unchanged = all(tp in current and current[tp].offset == offset for tp, offset in target_offsets.items())
+        return GroupResult(group, moves, target_offsets=target_offsets, is_moved_earlier=is_unchanged)
 
     def _confirm_left_records(self, state: CopyState) -> None:
         """Ask if the source has grown since the ranges were chosen, unless the user has chosen their ends."""
@@ -165,18 +173,28 @@ class GroupMove:
         blocked = source.open_transactions(self._clusters.partitions)
         if not any(warning.startswith(tuple(blocked)) for warning in self._risks.warnings):
             lines += blocked
-        if lines:
-            self._risks.confirm_move("\n".join(lines))
+        if not lines:
+            return
+        if any(self._groups.moves_keys(part.topic_partition) for part in left):
+            # A repeated command finds a backlog, even with --yes.
+            self._risks.confirm_move("\n".join(lines), render.FINISH_SOURCE, render.FINISH_SOURCE)
+        else:
+            self._risks.confirm_move("\n".join(lines), render.STOP_PRODUCERS, render.STOP_PRODUCERS_OR_YES)
+
+    def _kept_offsets(self, result: GroupResult) -> dict[TopicPartition, int]:
+        """Return the offsets in which a group is ahead, if it was moved before. Such a group does not go backwards."""
+        if not self._groups.was_moved(result.group):
+            return {}
+        current = first_unread_offsets(self._groups.target_offsets[result.group])
+        return {tp: current[tp] for tp, offset in result.target_offsets.items() if current.get(tp, 0) > offset}
 
     def _new_offsets(self, result: GroupResult, source_offsets: SourceOffsets) -> dict[GroupPartition, CommittedOffset]:
-        """Return the commits that move a group. One that was moved before does not go backwards."""
+        """Return the commits that move a group."""
         group = result.group
         current = self._groups.target_offsets[group]
-        ahead = []
-        if self._groups.was_moved(group):
-            ahead = [tp for tp, offset in result.target_offsets.items() if first_unread(current.get(tp)) > offset]
+        ahead = self._kept_offsets(result)
         if ahead:
-            self._risks.warn(render.stays_ahead(group, ahead))
+            self._risks.warn(render.stays_ahead(group, [*ahead]))
         originals = {
             self._groups.finder.target_of(tp): offset
             for tp, offset in source_offsets.items()

@@ -48,11 +48,9 @@ NEEDS_CONFIRMATION = "This copy needs a confirmation."
 CUTOVER_LEAVES_RECORDS = (
     "The groups would move without these records. Wait until the transactions have ended, and run the command again."
 )
-STOP_PRODUCERS = "Stop the producers, and run the same command again."
-STOP_PRODUCERS_OR_YES = f"{STOP_PRODUCERS} To move the groups first, and copy the rest later, add --yes."
 AFTER_RIVAL = "Let only one machine continue. To have each record once, copy into an empty topic."
 WITHOUT_REGISTRY = "To check the IDs, configure both registries. To copy the bytes unchanged, add --keep-schema-ids."
-NOT_CREATED = "kcli restores them only in a topic that it knows it has created."
+NOT_CREATED = "kcli restores them only once, and only in a topic that it knows it has created."
 MAX_SHOWN = 10
 KEY_ORDER_GUIDE = "docs/guides/topics.md, 'Keep the order of keys'"
 

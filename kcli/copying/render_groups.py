@@ -16,6 +16,8 @@ from kcli.text.units import count_of
 REPEAT = "To commit the missing offsets, run the same command again."
 INCOMPLETE = "The copy is not complete."
 STOP_CONSUMERS = "Stop the consumers, and run the same command again."
+STOP_PRODUCERS = "Stop the producers, and run the same command again."
+STOP_PRODUCERS_OR_YES = f"{STOP_PRODUCERS} To move the groups first, and copy the rest later, add --yes."
 DRAIN = (
     "Or copy without --groups, and let the groups finish the source. Then reset them to the end of the target, "
     "before its producers start."

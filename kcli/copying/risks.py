@@ -60,8 +60,11 @@ class Risks:
                 print_message(line)
         self._is_plan_shown = True
 
-    def look(self, copy_plan: CopyPlan, earlier: CopyState | None) -> None:
-        """Make the checks that read the records of the copy. Raises Failure."""
+    def look(self, copy_plan: CopyPlan, earlier: CopyState | None, discarded: CopyState | None) -> None:
+        """Make the checks that read the records of the copy. Raises Failure.
+
+        discarded  the progress that --restart discards. The target still has the records of those runs
+        """
         request = self._request
         target = self._clusters.target
         # Only the real run asks before it reads that much.
@@ -69,9 +72,10 @@ class Risks:
         with request.target.named_in_failures():
             logs = target.resolve(target.partitions(self._clusters.targets.topics))
         self.target_ends = {log.topic_partition: log.end for log in logs}
-        if earlier:
-            for sentence in expired_tombstones(request, self._clusters, copy_plan, earlier, may_read=may_read):
+        if (last_run := earlier or discarded) and any(log.length for log in logs):
+            for sentence in expired_tombstones(request, self._clusters, copy_plan, last_run, may_read=may_read):
                 self.note_loss(sentence)
+        if earlier:
             logs = [journal.after_last_copy(earlier, log) for log in logs]
         for topic in sorted({log.topic for log in logs if log.length}):
             findings = Findings()
@@ -99,6 +103,7 @@ class Risks:
             rate=request.rate,
             bar=self._bar,
             own_producers=earlier.history.producer_ids if earlier else frozenset(),
+            has_moved_groups=bool(earlier and earlier.history.moved_groups),
         )
         ranges = [part for part in copy_plan.ranges if request.names[part.topic] == topic]
         findings = search.search(ranges, logs, is_compacted=is_compacted)
@@ -130,7 +135,7 @@ class Risks:
         if not self._duplicates:
             return []
         run_journal = self._clusters.journal(self._clusters.targets.topics)
-        return related_copies.advice(run_journal.subject, run_journal.saved_subjects())
+        return related_copies.advice(run_journal.subject, run_journal.other_subjects())
 
     def confirm_copy(self) -> None:
         """Ask before a copy that can lose or duplicate records. Raises Failure."""
@@ -139,10 +144,14 @@ class Risks:
             lines = [*self._duplicates, *losses, *self.related_copies()]
             self._ask(lines, "Copy anyway?", NOTHING_CHANGED, f"{NOTHING_CHANGED} {advice}")
 
-    def confirm_move(self, text: str) -> None:
-        """Ask before the groups move in spite of a loss that has appeared during the copy. Raises Failure."""
+    def confirm_move(self, text: str, declined: str, advice: str) -> None:
+        """Ask before the groups move in spite of a loss that has appeared during the copy. Raises Failure.
+
+        declined  what to do after a no
+        advice    what to do where kcli cannot ask
+        """
         if not self._request.yes:
-            self._ask([text], "Move the groups anyway?", render.STOP_PRODUCERS, render.STOP_PRODUCERS_OR_YES)
+            self._ask([text], "Move the groups anyway?", declined, advice)
             self.warnings.append(text)
         self.warn(text)
 

@@ -42,6 +42,13 @@ def copy_records(request: CopyRequest) -> Report:
         return _CopyRun(request, stack).run()
 
 
+def _readable_state(run_journal: RunJournal) -> CopyState | None:
+    """--restart also replaces a journal that cannot be read."""
+    with suppress(Failure):
+        return load_state(run_journal)
+    return None
+
+
 class _CopyRun:
     """The connections and files that a run opens are closed with `stack`."""
 
@@ -64,6 +71,7 @@ class _CopyRun:
         clusters.target_configs |= {name: dict(creation.configs) for name, creation in creator.planned.items()}
         run_journal = None if creator.planned else self._open_journal()
         earlier = load_state(run_journal) if run_journal and not request.restart else None
+        discarded = _readable_state(run_journal) if run_journal and request.restart else None
         # A transaction that ends after the ranges are chosen has still cut them short.
         self._check_open_transactions()
         started_ms = wall_clock_ms()
@@ -79,7 +87,7 @@ class _CopyRun:
         self._router.check_key_order(copy_plan)
         if not request.dry_run:
             confirm_size(copy_plan.estimate, yes=request.yes)
-        self._risks.look(copy_plan, earlier)
+        self._risks.look(copy_plan, earlier, discarded)
         copy_plan = copy_plan._replace(
             warnings=list(self._risks.warnings), subjects=schemas.subjects if schemas else ()
         )
@@ -95,7 +103,7 @@ class _CopyRun:
         if creator.planned:
             creator.create()
         run_journal = run_journal or self._open_journal()
-        created = state.history.created_topics | creator.planned.keys() | self._created_before_restart(run_journal)
+        created = (discarded or state).history.created_topics | creator.planned.keys()
         history = state.history._replace(created_topics=frozenset(created))
         if group_check:  # the records that have arrived since are then checked with those among the copies
             history = history.with_starts(group_check.checked_ends)
@@ -110,14 +118,6 @@ class _CopyRun:
         text = join_lines((*render.plan_lines(copy_plan, dry_run=True), *copy_plan.warnings))
         advice = self._risks.missing_options
         return Report(text, render.data(copy_plan, None), advice=advice and f"{render.NEEDS_CONFIRMATION} {advice}")
-
-    def _created_before_restart(self, run_journal: RunJournal) -> frozenset[str]:
-        if self._request.restart:
-            # --restart also replaces a journal that cannot be read.
-            with suppress(Failure):
-                if discarded := load_state(run_journal):
-                    return discarded.history.created_topics
-        return frozenset()
 
     def _complete_move(
         self, report: Report, state: CopyState, groups: GroupMove, creator: TargetCreator, run_journal: RunJournal

@@ -22,9 +22,15 @@ def expired_tombstones(
     if earlier.caught_up_ms is None or not (earlier.written or earlier.totals.records or earlier.round):
         return []
     pause_ms = wall_clock_ms() - earlier.caught_up_ms
+    starts = {tp: part.start for tp, part in earlier.remaining.items()}
+    # With --restart, the ranges include what the last run has read.
+    unread = [
+        part._replace(start=min(max(part.start, starts.get(part.topic_partition, 0)), part.end))
+        for part in copy_plan.ranges
+    ]
     sentences = []
     for route in copy_plan.routes.values():
-        ranges = route.ranges_among(copy_plan.ranges)
+        ranges = route.ranges_among(unread)
         is_late = plan.tombstones_may_have_expired(clusters.sources.config_values(route.source), pause_ms)
         if ranges and is_late and (not may_read or _has_gap(request, clusters, ranges)):
             sentences.append(render.tombstones_expired(route, pause_ms))

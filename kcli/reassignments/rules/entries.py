@@ -67,6 +67,16 @@ def resumed_entry(entries: Entries, plan: ReassignmentPlan, undoes: str | None) 
     return entry if all(_is_planned(target, planned) for target in entry.plan) else None
 
 
+def unfinished_attempt(entries: Entries, plan: ReassignmentPlan, undoes: str | None) -> RecordedReassignment | None:
+    """Return the last attempt at this plan, even if other plans have followed, unless it has ended or was undone."""
+    planned = {target.topic_partition: target for target in plan.targets}
+    for entry in entries:
+        if entry.plan and all(_is_planned(target, planned) for target in entry.plan):
+            is_undone = any(later.undoes == entry.id for later in entries)
+            return entry if is_unfinished(entry) and not is_undone and undoes in (None, entry.undoes) else None
+    return None
+
+
 def entries_of_plan(entries: Entries, plan: ReassignmentPlan) -> list[RecordedReassignment]:
     """Return the entries with partitions of the plan, or none unless they have all of its targets.
 

@@ -56,10 +56,12 @@ class RunJournal:
             raise Failure(error.message, advice) from error
         return document
 
-    def saved_subjects(self) -> list[Mapping[str, object]]:
-        """Return the subjects of the tool's journals, the most recently saved first. They only serve advice."""
+    def other_subjects(self) -> list[Mapping[str, object]]:
+        """Return the subjects of the tool's other journals, the most recently saved first. They only serve advice."""
         subjects = []
         for path in glob.glob(os.path.join(glob.escape(os.path.dirname(self.path)), "*.json")):
+            if path == self.path:
+                continue
             try:
                 subjects.append((os.path.getmtime(path), documents.load(path, f"journal-{self._tool}")["subject"]))
             except OSError, ConfigurationError:

@@ -35,3 +35,48 @@ def test_a_colleagues_move_to_other_brokers_is_not_the_interrupted_run(story, an
     bob("execute PLAN --throttle 1MB", a=[(0,)])
     assert ann.data("status")["run"] is None
     assert run_id not in "".join(ann("set-rf a 2", exit_code=1))
+
+
+RESUME = "--interval 10000 --broker-timeout 5s"
+REVERTED = "somebody has cancelled or reverted the move of a-0."
+
+
+@pytest.mark.parametrize("is_own_machine", [False, True])
+@pytest.mark.parametrize("partitions", [1, 3])
+def test_a_partition_that_was_moved_back_is_moved_again_only_with_a_confirmation(
+    story, ann, bob, partitions, is_own_machine
+):
+    story.topic("a", *[(0,)] * partitions)
+    run_id = interrupted_run(story, ann, plan(a=[(1,)] * partitions), megabytes_per_s=5, batch_size=1)
+    colleague = ann if is_own_machine else bob
+    colleague("execute PLAN", a=[(0,)])
+    colleague("verify PLAN --wait", a=[(0,)])
+    story.requests.clear()
+    assert REVERTED in ann(f"apply {run_id} --dry-run")[1]
+    _, errors = ann(f"apply {run_id} {RESUME}", exit_code=1)
+    assert (REVERTED in errors, errors.endswith("To confirm, add --yes.\n")) == (True, True)
+    assert story.sent("alter_partition_reassignments") == []
+    ann(f"apply {run_id} {APPLY}")
+    ann("verify PLAN --strict", a=[(1,)] * partitions)
+
+
+def test_a_resumption_does_not_cancel_a_move_back_without_a_confirmation(story, ann, bob):
+    story.topic("a", (0,), (0,))
+    run_id = interrupted_run(story, ann, plan(a=[(1,)] * 2), megabytes_per_s=5, batch_size=1)
+    bob("execute PLAN --throttle 1MB", a=[(0,)])
+    story.requests.clear()
+    assert REVERTED in ann(f"apply {run_id} {RESUME}", exit_code=1)[1]
+    assert story.sent("alter_partition_reassignments") == []
+
+
+@pytest.mark.parametrize("command", [None, "stop --yes", f"rollback {APPLY}"])
+def test_moves_that_never_began_or_that_the_user_has_ended_need_no_confirmation(story, ann, command):
+    story.topic("a", (0,), (0,))
+    story.ann.apply(plan(a=[(1,)] * 2), options(megabytes_per_s=5, batch_size=1))
+    story.play(2, story.ann)
+    story.ann.kill()
+    run_id = ann.data("history")["entries"][0]["id"]
+    if command:
+        ann(command)
+    ann(f"apply {run_id} {RESUME}")
+    ann("verify PLAN --strict", a=[(1,)] * 2)

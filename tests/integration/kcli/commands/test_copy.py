@@ -1,14 +1,23 @@
 """A topic that `kcli copy` has moved is like its source, or the command asks before it is not."""
 
 import json
+import os
+import subprocess
+import sys
+from contextlib import closing
 from pathlib import Path
 
 import confluent_kafka
 import pytest
 
 from kcli.testing import Cluster
+from kcli_protocol.messages.describe_configs import DescribeConfigsResponse, DescribeConfigsResult
+from kcli_protocol.records.batch import GZIP, HEADER_SIZE, Record, header
+from kcli_protocol.records.build import assemble, build, recompress
+from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
+from tests.support.running.terminal import IN_TERMINAL_SESSION, Terminal
 from tests.support.servers.broker import RunningKcli
 from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
 from tests.support.waiting import until
@@ -23,13 +32,13 @@ class User:
     """Runs kcli on one machine, and acts as the applications of a cluster."""
 
     def __init__(self, calls, bootstrap: str, home: Path) -> None:
-        self._calls = calls
+        self.calls = calls
         self.bootstrap = bootstrap
         self.home = home
 
     def kcli(self, line: str, exit_code: int = 0) -> tuple[str, str]:
         homes = {"XDG_STATE_HOME": str(self.home), "XDG_CONFIG_HOME": str(self.home)}
-        result = self._calls.kcli([*line.split(), "-b", self.bootstrap], b"", self.home, environment=homes)
+        result = self.calls.kcli([*line.split(), "-b", self.bootstrap], b"", self.home, environment=homes)
         assert result.returncode == exit_code, result.stderr.decode()
         return result.stdout.decode(), result.stderr.decode()
 
@@ -63,6 +72,19 @@ class User:
         (path,) = self.home.rglob("copy/*.json")
         document = json.loads(path.read_text())
         path.write_text(json.dumps(document | {"caughtUpMs": document["caughtUpMs"] - hours * HOUR_MS}))
+
+
+class UncheckedSource(LogCluster):
+    """A source that stores compressed batches without reading their records. Its topics have no configs."""
+
+    def _handlers(self, node: int) -> dict:
+        def describe(request):
+            results = [
+                DescribeConfigsResult(0, "", item.resource_type, item.resource_name) for item in request.resources
+            ]
+            return DescribeConfigsResponse(results=results)
+
+        return super()._handlers(node) | {"DescribeConfigs": describe}
 
 
 @pytest.fixture
@@ -122,8 +144,23 @@ def test_a_moved_group_does_not_go_backwards(user) -> None:
     user.commit(source, target, 15)
     assert "was moved by an earlier run, and keeps its offsets" in user.kcli(f"copy {line} --yes")[0]
     user.commit(source, source, 8)
-    assert "has read on since it was moved" in user.copy(line)["warnings"][0]
+    data = user.copy(line)
+    assert "has read on since it was moved" in data["warnings"][0]
+    (group,) = data["groups"]
+    (row,) = group["partitions"]
+    assert (group["movedEarlier"], row["targetOffset"], row["backlog"]) == (True, 15, 5)
     assert user.committed(source, target) == [15]
+
+
+@pytest.mark.long
+def test_a_second_move_finds_the_records_that_were_copied_back_with_new_timestamps(user) -> None:
+    source = user.topic(VALUES, message_timestamp_type="LogAppendTime")
+    line = f"{source} --to-prefix new- --create --groups {source}"
+    user.commit(source, source, 20)
+    user.copy(line)
+    produce(user.bootstrap, f"new-{source}", [b"after the switch"])
+    user.copy(f"new-{source} --to-topic {source} --from-offset 20")
+    assert user.refusal(f"{line} --yes").endswith("add --allow-duplicates.\n")
 
 
 @pytest.mark.long
@@ -167,7 +204,9 @@ def test_a_run_with_a_journal_finds_the_records_of_another_copy(user) -> None:
     user.copy(line)
     produce(user.bootstrap, source, VALUES[10:])
     user.copy(f"{line} --from-offset 10")
-    assert user.refusal(f"{line} --yes").endswith("add --allow-duplicates.\n")
+    refusal = user.refusal(f"{line} --yes")
+    assert refusal.endswith("add --allow-duplicates.\n")
+    assert [row for row in refusal.splitlines() if row.startswith("  ")] == [f"  {source} --from-offset 10"]
 
 
 @pytest.mark.long
@@ -200,7 +239,10 @@ def test_a_late_run_asks_only_if_compaction_has_removed_unread_records(cluster, 
     assert operator.copy(f"{line} --dry-run")["warnings"] == []
     operator.pause(hours=2)
     assert f"Keys that were deleted in {source} may stay" in operator.refusal(line)
+    assert f"Keys that were deleted in {source} may stay" in operator.refusal(f"{line} --restart")
     assert operator.copy(f"{line} --yes")["result"]["records"] == 1
+    operator.pause(hours=99)
+    assert operator.copy(f"{line} --restart --dry-run")["warnings"] == [], "the gaps are older than the last run"
 
 
 @pytest.mark.long
@@ -219,6 +261,74 @@ def test_groups_leave_a_growing_source_only_with_a_confirmation(cluster, operato
         result = running.wait()
     assert (result.returncode, operator.committed(source, target)) == (exit_code, [offset])
     assert f"which are not copied: {source}-0".encode() in result.stderr
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("partitions", "reply", "exit_code", "offset", "outcome"),
+    [
+        (1, b"y", 0, 20, b"Moved group"),
+        (1, b"n", 1, confluent_kafka.OFFSET_INVALID, b"Stop the producers, and run"),
+        (2, b"n", 1, confluent_kafka.OFFSET_INVALID, b"Stop the producers, let the group consume"),
+    ],
+)
+def test_a_person_decides_whether_groups_leave_a_growing_source(
+    cluster, operator, partitions, reply, exit_code, offset, outcome
+) -> None:
+    source, target = operator.topic(VALUES), operator.topic(partitions=partitions)
+    operator.commit(source, source, 20)
+    line = f"-m kcli copy {source} --to-topic {target} --groups {source} -b {cluster.bootstrap}"
+    words = [*IN_TERMINAL_SESSION, sys.executable, *line.split()]
+    environment = {**os.environ, "XDG_STATE_HOME": str(operator.home), "CI": "", "COLUMNS": "500"}
+    with (
+        closing(Terminal()) as terminal,
+        open(terminal.theirs, "wb") as screen,
+        cluster.fault("Produce", topic=target, hold=True, times=1) as fault,
+        subprocess.Popen(words, stdin=screen, stdout=screen, stderr=screen, env=environment) as process,
+    ):
+        try:
+            fault.wait()
+            produce(cluster.bootstrap, source, [b"late"])
+            fault.release()
+            terminal.shows(b"Move the groups anyway")
+            terminal.type(reply + b"\n")
+            assert process.wait(WAIT_S) == exit_code
+            terminal.shows(outcome)
+        finally:
+            process.kill()
+    assert operator.committed(source, target) == [offset]
+
+
+@pytest.mark.long
+def test_timestamp_configs_that_cannot_be_restored_fail_the_move_until_a_later_run_restores_them(
+    cluster, operator
+) -> None:
+    source = operator.topic(VALUES, message_timestamp_type="LogAppendTime")
+    target = f"new-{source}"
+    operator.commit(source, source, 5)
+    line = f"{source} --to-topic {target} --create --groups {source}"
+    with cluster.fault("IncrementalAlterConfigs", error="TOPIC_AUTHORIZATION_FAILED"):
+        (failure,) = operator.copy(line, 1)["failed"]
+    assert f"To set them: kcli configs alter {target} --add-config message.timestamp.type=LogAppendTime" in failure
+    assert operator.committed(source, target) == [5]
+    operator.copy(line)
+    assert "message.timestamp.type=LogAppendTime" in operator.kcli(f"configs --describe --topic {target}")[0]
+
+
+@pytest.mark.long
+def test_a_compressed_batch_with_a_malformed_record_that_the_target_rejects_is_listed(user) -> None:
+    """A compressed batch is passed on as it is, so only the target notices that its second record is cut off."""
+    plain = build([Record(number, 5, None, value) for number, value in enumerate(VALUES[:2])])
+    malformed = recompress(assemble(header(plain), plain[HEADER_SIZE:-4]), GZIP)
+    with UncheckedSource({"t": 1}) as source:
+        for data in (build([Record(0, 5, None, b"before")]), malformed, build([Record(0, 5, None, b"after")])):
+            source.logs["t", 0].append(data)
+        target = user.topic(retention_ms=-1)
+        user_of_source = User(user.calls, source.bootstrap, user.home)
+        data = user_of_source.copy(f"t --to-topic {target} --to-bootstrap-server {user.bootstrap} --yes", 1)
+    assert data["failed"][0].startswith("Not copied: 2 records.")
+    assert "has a record that cannot be read" in data["failed"][0]
+    assert [record.value for record in consume(user.bootstrap, target)] == [b"before", b"after"]
 
 
 @pytest.mark.long

@@ -39,7 +39,7 @@ ROWS = {
     "groups/reset": ["resetting offsets"],
     "manifests/applying": ["applying a manifest", "applying a manifest"],
     "perf/target_topics": ["running a benchmark"],
-    "reassignments/runs/announcement": ["applying a reassignment"],
+    "reassignments/runs/announcement": ["resuming a reassignment", "applying a reassignment"],
     "records/ranges/options": ["querying"],
 }
 NEED_YES = ("required", "require_confirmation", "prompt_as_kafka")
