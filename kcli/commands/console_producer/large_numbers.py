@@ -27,7 +27,7 @@ ADVICE_IF_ROUNDED = (
     f"To send the line's number, add --large-numbers {AS_WRITTEN}."
 )
 ADVICE_IF_NEW = (
-    f"If your tool keeps all digits, as Python does, add --large-numbers {AS_WRITTEN}. "
+    f"If your tool keeps all digits, as Python does for integers, add --large-numbers {AS_WRITTEN}. "
     f"jq may round such a number, and --large-numbers {RESTORE} cannot restore this one."
 )
 
@@ -100,9 +100,11 @@ class LargeNumberCheck:
     def _judge(self, changes: Sequence[ChangedNumber], number: int, *, has_original: bool) -> list[str]:
         if not changes or self._choice == AS_WRITTEN:
             return []
-        for change in changes:
-            if not change.is_rounded:
-                raise Failure(f"{_problem(change, number, has_original=has_original)}.", ADVICE_IF_NEW)
+        if new := next((change for change in changes if not change.is_rounded), None):
+            problem = _problem(new, number, has_original=has_original)
+            if rounded := next((change for change in changes if change.is_rounded), None):
+                problem += f", and {rounded.field} seems to be rounded to {exact_json.dumps(rounded.written).decode()}"
+            raise Failure(f"{problem}.", ADVICE_IF_NEW)
         if self._choice != RESTORE:
             raise Failure(f"{_problem(changes[0], number, has_original=has_original)}.", ADVICE_IF_ROUNDED)
         if self._has_warned:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from kcli.records.ranges.source import RangeSource
 
 NO_FILTER = RecordFilter()
-COPY_ADVICE = "A range with a later --until includes them. To accept the cut, add --no-read-to-end."
+COPY_ADVICE = "The next range, with this time as its --since, includes them. To accept the cut, add --no-read-to-end."
 
 
 class LateCounter:

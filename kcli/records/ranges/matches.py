@@ -91,6 +91,7 @@ class NewestSearch:
         self._matcher = matcher
         partitions = {part.topic_partition for part in ranges if part.length}
         self.progress = Ranking[FoundRecord](ranges, limit, partition_share(len(partitions)), read_to_end=read_to_end)
+        self.untimed_matches = 0  # those without a timestamp that have been read; they rank lowest
         _limit_fetches(source, len(partitions))
 
     def rounds(self) -> Iterator[list[FoundRecord] | None]:
@@ -130,7 +131,9 @@ class NewestSearch:
                 chunk.start = max(base_offset, self.progress.first_offset(piece))
                 piece = pieces[partition] = piece._replace(start=chunk.start)
             blocks[partition].append(Block(chunk.summary.last_ms, size_in_range(chunk), chunk.count))
-            self.progress.offer(piece, self._matcher.matches(chunk))
+            matches = self._matcher.matches(chunk)
+            self.untimed_matches += sum(match.time_ms < 0 for match in matches)
+            self.progress.offer(piece, matches)
         for partition, piece in pieces.items():
             self.progress.add(piece, blocks[partition])
 

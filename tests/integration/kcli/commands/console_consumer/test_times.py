@@ -100,6 +100,21 @@ def test_a_search_counts_the_matches_that_the_time_excludes(kcli):
     assert err.endswith("The time range excludes 2 records with an older timestamp and 1 record without a timestamp.\n")
 
 
+@pytest.mark.parametrize(("since", "code"), [("earliest", 0), ("1970-01-01T00:03Z", 1)])
+def test_last_compares_the_late_records_with_its_whole_range(kcli, since, code):
+    write(kcli, 1, 2, 3, 30, 4, 5)
+    assert kcli(f"consume t --since {since} --until 1970-01-01T00:10Z --last 1")[::2] == (b"m3\n", code)
+
+
+@pytest.mark.parametrize(
+    ("minutes", "count", "is_reported"), [((1, -1, -1), 1, True), ((1, -1, -1), 3, False), ((-1, -1), 1, False)]
+)
+def test_newest_reports_the_records_that_lose_for_lack_of_a_timestamp(kcli, minutes, count, is_reported):
+    write(kcli, *minutes)
+    _, err, _ = kcli(f"consume t --newest {count}")
+    assert ("Left out at least 2 records without a timestamp" in err, "Left out" in err) == (is_reported, is_reported)
+
+
 def test_a_tail_drops_nothing_after_its_start(kcli):
     write(kcli, 0, "50", 1, 2, 1, -1)
     assert kcli("consume t --since 1970-01-01T00:02Z --grep m --max 3")[0] == b"m2\nm1\nm-1\n"

@@ -280,7 +280,7 @@ def test_a_new_large_integer_needs_as_written(way, new_id):
         failure = rejection(line, f"{way.options} {option}", way.registry_url)
         assert failure.message == f"Line 1: value_decoded.id is {new_id}, but was consumed as {ID}."
         assert failure.advice == (
-            "If your tool keeps all digits, as Python does, add --large-numbers as-written. "
+            "If your tool keeps all digits, as Python does for integers, add --large-numbers as-written. "
             "jq may round such a number, and --large-numbers restore cannot restore this one."
         )
     assert way.produced(line, AS_WRITTEN) == (way.data(order), [])
@@ -297,6 +297,16 @@ def test_a_new_field_and_an_integer_with_an_exponent_are_new_numbers(edit, probl
     (line,) = consumed_lines([Record(0, 0, None, b'{"id":%d}' % (10**30 + 1), ())], value_format=Format("json"))
     edited = with_fields(line, value_decoded={"id": 10**30 + 1} | edit)
     assert rejection(edited, "--value-format json").message == f"Line 1: value_decoded.{problem}."
+
+
+def test_a_new_integer_does_not_hide_a_fraction_that_python_has_rounded():
+    value = b'{"id":%d,"rate":0.12345678901234567890123}' % ID
+    (line,) = consumed_lines([Record(0, 0, None, value, ())], value_format=Format("json"))
+    edited = with_fields(line, value_decoded=json.loads(value) | {"id": ID + 1})
+    assert rejection(edited, "--value-format json").message == (
+        f"Line 1: value_decoded.id is {ID + 1}, but was consumed as {ID}, "
+        "and value_decoded.rate seems to be rounded to 0.12345678901234568."
+    )
 
 
 def test_an_edit_of_the_last_digit_is_not_sent_without_the_schema(way):
