@@ -9,9 +9,7 @@ return show_list(admin, TOPICS, request.listing, presentation, report)
 """
 
 import itertools
-import json
 import math
-import shutil
 import time
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache
@@ -176,6 +174,9 @@ def watch(
     times: int | None = None,
 ) -> Report:
     """Print a report again and again, until Ctrl-C or the reader of a pipe ends it. Return update number `times`."""
+    import json  # only --watch needs these two, which take 10 ms to import
+    import shutil
+
     for number in itertools.count(1):
         is_screen = presentation.is_terminal and presentation.is_text
         columns, lines = shutil.get_terminal_size()

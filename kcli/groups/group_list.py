@@ -7,7 +7,6 @@ from kcli.client.admin import Admin
 from kcli.client.model import item_errors
 from kcli.client.model.groups import GroupListing
 from kcli.command_line.list_options import ListOptions
-from kcli.groups import positions
 from kcli.groups.lookup import Failed
 from kcli.groups.plan.patterns import select_listed
 from kcli.groups.plan.positions import topics_of
@@ -56,6 +55,7 @@ def _read_rows(
     """Read the figures that the columns need. Errors are added to `failed` only if the user has asked for them."""
     if not groups or not view.needs(render.MEMBERS):
         return [GroupRow(group) for group in groups]
+    from kcli.groups import positions  # a plain list needs none of its imports
 
     def start[Value](
         name: str, read: Callable[[Admin, Failed], Mapping[str, Value]]

@@ -38,6 +38,8 @@ def topic_groups(admin: Admin, topic: Topic) -> TopicGroups:
 
     Raises Failure if a step gets no response from any broker.
     """
+    leaders = {TopicPartition(topic.name, partition.id): partition.leader for partition in topic.partitions}
+    admin.remember_leaders({partition: leader for partition, leader in leaders.items() if leader is not None})
     failed: Failed = {}
     listed = admin.list_groups(failed)
     members = positions.read_members(admin, listed, failed)
@@ -48,8 +50,7 @@ def topic_groups(admin: Admin, topic: Topic) -> TopicGroups:
     }
     consumers = {name: _consumers(members[name], topic.name) for name in offsets}
     names = [name for name in offsets if offsets[name] or assigned_partitions(consumers[name])]
-    partitions = [TopicPartition(topic.name, partition.id) for partition in topic.partitions]
-    logs = positions.read_logs(admin, partitions if names else (), offsets.values(), {})
+    logs = positions.read_logs(admin, leaders if names else (), offsets.values(), {})
     groups = [
         TopicGroup(name, bool(consumers[name]), *total_lag(partition_rows(consumers[name], offsets[name], logs)))
         for name in names

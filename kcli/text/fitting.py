@@ -74,7 +74,9 @@ def draw[Row](columns: Sequence[Column[Row]], rows: Sequence[Row]) -> list[str]:
         if any(cells) or not column.hides_if_empty:
             table.append(_Cells(column.heading or column.name.upper(), cells, column.priority, column.kind))
     if terminal is None:
-        return _tabulated(table, [*zip(*(column.cells for column in table), strict=True)])
+        # As a row, the heading needs no tabulate, whose import would add a quarter to the CPU time of a script's call.
+        lines = zip(*([column.heading, *column.cells] for column in table), strict=True)
+        return table_lines(None, lines, right=_right_aligned(table))
     good_widths = [column.good_width(terminal) for column in table]
     while _total(good_widths) > terminal and any(column.priority < KEEP for column in table):
         dropped = min(reversed(range(len(table))), key=lambda index: table[index].priority)
@@ -120,7 +122,7 @@ def _fitted(table: Sequence[_Cells], widths: Sequence[int], terminal: int) -> li
                     rows.append(row)
                     row = [""] * len(table)
             rows += [row] if any(row) else []
-    heading, *body = _tabulated(table, rows)
+    heading, *body = table_lines([column.heading for column in table], rows, right=_right_aligned(table))
     drawn = [
         max(len(column.heading), *(text_width(row[index]) for row in rows), 0) for index, column in enumerate(table)
     ]
@@ -141,9 +143,8 @@ def _with_word(line: str, word: str, start: int, terminal: int) -> list[str]:
     return [*filter(None, [line]), " " * max(terminal - text_width(word), 0) + word]
 
 
-def _tabulated(table: Sequence[_Cells], rows: Sequence[Sequence[str]]) -> list[str]:
-    right = {index for index, column in enumerate(table) if column.is_number and not column.kind.is_left_aligned}
-    return table_lines([column.heading for column in table], rows, right=right)
+def _right_aligned(table: Sequence[_Cells]) -> set[int]:
+    return {index for index, column in enumerate(table) if column.is_number and not column.kind.is_left_aligned}
 
 
 def _blocks(table: Sequence[_Cells], terminal: int) -> list[str]:

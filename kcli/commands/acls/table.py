@@ -30,6 +30,10 @@ def _word(constant: str) -> str:
     return constant.lower().replace("_", "-")
 
 
+def _principal(row: AclRow) -> str:
+    return row.principal
+
+
 def _resource(row: AclRow) -> str:
     kind, name, match = row.pattern
     if kind == "CLUSTER" and match == "LITERAL":
@@ -40,7 +44,8 @@ def _resource(row: AclRow) -> str:
 ACLS = Listing[AclRow](
     "ACL",
     [
-        Column("principal", lambda row: row.principal, NAME),
+        # As in the other options, "ann" means User:ann.
+        Column("principal", lambda row: (row.principal, row.principal.removeprefix("User:")), NAME, _principal),
         Column("access", lambda row: _word(row.permission)),
         Column("operations", lambda row: tuple(_word(acl.entry.operation) for acl in row.acls)),
         Column("resource", _resource),

@@ -6,7 +6,6 @@ from contextlib import suppress
 
 from kcli.errors import Failure
 from kcli.text.patterns import NameMatch, compile_pattern, match_names, wildcard_advice
-from kcli.topics.plan.selection import topic_matcher
 from kcli_protocol.errors import ErrorCode
 
 # Characters of regular expressions, which are rare in the names of groups.
@@ -41,6 +40,8 @@ def select_listed(words: Sequence[str], names: Sequence[str], *, matches_loosely
 
 def _matching_groups(expression: str, group_ids: Sequence[str]) -> list[str]:
     """Match an expression as it is written, or else as a comma-separated list. Raises Failure if it is invalid."""
+    from kcli.topics.plan.selection import topic_matcher  # a list without patterns needs none of its imports
+
     with suppress(re.error):  # it may be valid as a list
         if matches := [*filter(compile_pattern(expression).fullmatch, group_ids)]:
             return matches

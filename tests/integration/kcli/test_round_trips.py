@@ -33,7 +33,7 @@ BUDGETS = {
     "broker-api-versions": 3,
     "get-offsets --time 1000000000000": 7,  # the last checks the partitions without such a record
     "lag group-0 --interval 0": 16,
-    "lag --interval 0": 11,
+    "lag --interval 0": 10,
     "consumer-groups --describe --all-groups": 10,
     "consumer-groups --reset-offsets --all-groups --all-topics --to-offset 1 --execute": 18,
     "consumer-groups undo --dry-run": 14,
@@ -54,11 +54,11 @@ PREVIEW_BUDGETS = {
 # The views of a terminal.
 VIEW_BUDGETS = {
     "topics": 7,
-    "topics orders": 11,
-    "groups": 8,
+    "topics orders": 9,
+    "groups": 7,
     "groups group-0": 9,
-    "lag": 11,
-    "transactions": 5,
+    "lag": 10,
+    "transactions": 4,
     "brokers": 7,
     "brokers 1": 7,
     "configs": 5,
