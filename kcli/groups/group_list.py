@@ -1,21 +1,15 @@
-"""The list of groups with their members, lag and topics, for the tools of all group types."""
+"""The list of groups, for the tools of all group types."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 
-from kcli.changes.optional_reads import Unknown
 from kcli.client.admin import Admin
 from kcli.client.model import item_errors
 from kcli.client.model.groups import GroupListing
 from kcli.command_line.list_options import ListOptions
 from kcli.groups.lookup import Failed
-from kcli.groups.plan.patterns import select_listed
-from kcli.groups.plan.positions import topics_of
-from kcli.groups.render import group_list as render
-from kcli.groups.render.group_list import GroupRow
-from kcli.list_view import ListView, show_list
+from kcli.groups.plan.group_row import GroupRow
 from kcli.presentation import Presentation
 from kcli.report import Report
-from kcli.text.joining import join_lines
 
 
 def show_groups(
@@ -33,58 +27,11 @@ def show_groups(
     list_groups  returns the groups that the tool's own options select; `is_filtered` says whether there are any
     names        further limits the list by group IDs or patterns
     """
+    if options.is_given or names or presentation.is_terminal_view:
+        # Imported late: scripts do not need kcli's own tables.
+        from kcli.groups.group_table import show_table
 
-    def report(view: ListView[GroupRow]) -> Report:
-        failed: Failed = {}
-        groups = {group.id: group for group in list_groups(failed)}
-        match, advice = select_listed(names, [*groups], matches_loosely=view.matches_loosely)
-        rows = view.select(_read_rows(admin, view, [groups[name] for name in match.names], failed))
-        result = plain_report(rows, failed)._replace(failures=item_errors.error_lines(failed), advice=advice)
-        if not view.is_table:
-            return result
-        if not rows and presentation.is_terminal:
-            return result._replace(text=render.NO_MATCH if is_filtered or names or options.where else render.NO_GROUPS)
-        return result._replace(text=join_lines([*match.heading("Groups"), *view.table(rows)]))
-
-    return show_list(admin, render.GROUPS, options, presentation, report)
-
-
-def _read_rows(
-    admin: Admin, view: ListView[GroupRow], groups: Sequence[GroupListing], failed: Failed
-) -> list[GroupRow]:
-    """Read the figures that the columns need. Errors are added to `failed` only if the user has asked for them."""
-    if not groups or not view.needs(render.MEMBERS):
-        return [GroupRow(group) for group in groups]
-    from kcli.groups import positions  # a plain list needs none of its imports
-
-    def start[Value](
-        name: str, read: Callable[[Admin, Failed], Mapping[str, Value]]
-    ) -> Callable[[], Mapping[str, Value]]:
-        errors: Failed = {}
-        wait = view.start(name, lambda admin: read(admin, errors))
-
-        def known() -> Mapping[str, Value]:
-            result = wait()
-            failed.update(errors if view.is_asked(name) else {})
-            return {} if isinstance(result, Unknown) else result
-
-        return known
-
-    admin.lend_connections()
-    wait_for_members = start(render.MEMBERS, lambda admin, errors: positions.read_members(admin, groups, errors))
-    offsets = start(render.OFFSETS, lambda admin, errors: positions.read_offsets(admin, groups, errors))()
-    members = wait_for_members()
-    partitions = start(
-        render.LOGS, lambda admin, errors: positions.read_partition_rows(admin, members, offsets, errors)
-    )()
-    return [
-        GroupRow(
-            group,
-            member_count=len(members[group.id]) if group.id in members else None,
-            topics=topics_of(members[group.id], offsets[group.id])
-            if group.id in members and group.id in offsets
-            else None,
-            partitions=partitions.get(group.id),
-        )
-        for group in groups
-    ]
+        return show_table(admin, options, presentation, list_groups, plain_report, names=names, is_filtered=is_filtered)
+    failed: Failed = {}
+    report = plain_report([GroupRow(group) for group in list_groups(failed)], failed)
+    return report._replace(failures=item_errors.error_lines(failed))

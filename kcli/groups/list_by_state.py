@@ -9,8 +9,8 @@ from kcli.groups import lookup
 from kcli.groups.group_list import show_groups
 from kcli.groups.options import ListRequest
 from kcli.groups.plan import groups as plan
+from kcli.groups.plan.group_row import GroupRow
 from kcli.groups.render import consumer_groups, groups
-from kcli.groups.render.group_list import GroupRow
 from kcli.presentation import Presentation
 from kcli.report import Report
 

@@ -10,9 +10,8 @@ from kcli.errors import ConfigurationError
 from kcli.groups.group_list import show_groups
 from kcli.groups.lookup import Failed
 from kcli.groups.plan import groups as plan
-from kcli.groups.render import group_list
+from kcli.groups.plan.group_row import GroupRow, figures_data
 from kcli.groups.render import groups as render
-from kcli.groups.render.group_list import GroupRow
 from kcli.groups.state_filter import groups_in_states
 from kcli.presentation import Presentation
 from kcli.report import Report
@@ -40,8 +39,13 @@ def list_groups(admin: Admin, request: ListRequest, presentation: Presentation) 
 
     def plain_report(rows: Sequence[GroupRow], failed: Failed) -> Report:
         groups = [row.listed for row in rows]
-        text = render.listing(groups) if state is None else group_list.states_table(groups, is_filtered=is_filtered)
-        entries = [render.listed_data(row.listed) | group_list.figures_data(row) for row in rows]
+        if state is None:
+            text = render.listing(groups)
+        else:
+            from kcli.groups.render.group_list import states_table  # Kafka's table needs none of its imports
+
+            text = states_table(groups, is_filtered=is_filtered)
+        entries = [render.listed_data(row.listed) | figures_data(row) for row in rows]
         return Report(text, {"groups": entries, "failed": item_errors.errors_data(failed)})
 
     return show_groups(

@@ -1,10 +1,10 @@
 """The columns of the list of groups."""
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from kcli.client.model.groups import CONSUMER_PROTOCOL, UNKNOWN_STATE, GroupListing
 from kcli.errors import few_of
+from kcli.groups.plan.group_row import GroupRow
 from kcli.groups.plan.positions import PartitionRow, total_lag
 from kcli.text.columns import COUNT, NAME, NAMES, UNKNOWN, Column, Value, at_least
 from kcli.text.fitting import draw
@@ -19,15 +19,6 @@ MEMBERS = "members"
 OFFSETS = "offsets"
 LOGS = "logs"
 MAX_TOPICS = 3  # in a cell on a terminal
-
-
-class GroupRow(NamedTuple):
-    """A group in a list. A figure is None if it is unknown."""
-
-    listed: GroupListing
-    member_count: int | None = None
-    topics: tuple[str, ...] | None = None
-    partitions: Sequence[PartitionRow] | None = None
 
 
 def lag_value(partitions: Sequence[PartitionRow] | None) -> Value:
@@ -92,15 +83,3 @@ def states_table(groups: Sequence[GroupListing], *, is_filtered: bool) -> str:
     if not groups:
         return NO_MATCH if is_filtered else NO_GROUPS
     return join_lines(draw(_LISTED, [GroupRow(group) for group in groups]))
-
-
-def figures_data(row: GroupRow) -> dict[str, object]:
-    """Return the known figures of a group for --output json."""
-    data: dict[str, object] = {}
-    if row.member_count is not None:
-        data["memberCount"] = row.member_count
-    if row.topics is not None:
-        data["topics"] = list(row.topics)
-    if row.partitions is not None:
-        data["lag"], data["lagIsAll"] = total_lag(row.partitions)
-    return data

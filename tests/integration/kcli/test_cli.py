@@ -74,6 +74,23 @@ def test_listing_topics_imports_no_heavy_modules() -> None:
     assert not loaded & (expensive | {"encodings.idna"})
 
 
+@pytest.mark.parametrize(
+    ("line", "unneeded"),
+    [("groups list", "kcli.list_view"), ("consumer-groups --list", "kcli.list_view"), ("lag --interval 0", "tabulate")],
+)
+def test_a_list_of_groups_in_a_pipe_imports_only_what_it_prints_with(line: str, unneeded: str) -> None:
+    code = "import sys; from kcli.cli import run; run(sys.argv[1:]); print(*sorted(sys.modules), file=sys.stderr)"
+    with ScriptedBroker({"Metadata": MetadataResponse()}) as broker:
+        host, port = broker.address
+        words = [*line.split(), "--bootstrap-server", f"{host}:{port}"]
+        result = subprocess.run(
+            [sys.executable, "-c", code, *words], cwd=ROOT, capture_output=True, text=True, check=True
+        )
+    loaded = result.stderr.split()
+    assert "kcli.client.admin.groups" in loaded
+    assert unneeded not in loaded
+
+
 @pytest.mark.parametrize("args", [["--version"], ["--version", "--debug"]])
 def test_version_option_prints_the_kcli_and_kafka_versions(args: list[str]) -> None:
     line = f"kcli {__version__} (Kafka {KAFKA_VERSION} tools)"

@@ -1,0 +1,86 @@
+"""The list of groups with their members, lag and topics, and with the options of all lists."""
+
+from collections.abc import Callable, Mapping, Sequence
+
+from kcli.changes.optional_reads import Unknown
+from kcli.client.admin import Admin
+from kcli.client.model import item_errors
+from kcli.client.model.groups import GroupListing
+from kcli.command_line.list_options import ListOptions
+from kcli.groups import positions
+from kcli.groups.lookup import Failed
+from kcli.groups.plan.group_row import GroupRow
+from kcli.groups.plan.patterns import select_listed
+from kcli.groups.plan.positions import topics_of
+from kcli.groups.render import group_list as render
+from kcli.list_view import ListView, show_list
+from kcli.presentation import Presentation
+from kcli.report import Report
+from kcli.text.joining import join_lines
+
+
+def show_table(
+    admin: Admin,
+    options: ListOptions,
+    presentation: Presentation,
+    list_groups: Callable[[Failed], Sequence[GroupListing]],
+    plain_report: Callable[[Sequence[GroupRow], Failed], Report],
+    *,
+    names: Sequence[str],
+    is_filtered: bool,
+) -> Report:
+    """The arguments are those of `group_list.show_groups`."""
+
+    def report(view: ListView[GroupRow]) -> Report:
+        failed: Failed = {}
+        groups = {group.id: group for group in list_groups(failed)}
+        match, advice = select_listed(names, [*groups], matches_loosely=view.matches_loosely)
+        rows = view.select(_read_rows(admin, view, [groups[name] for name in match.names], failed))
+        result = plain_report(rows, failed)._replace(failures=item_errors.error_lines(failed), advice=advice)
+        if not view.is_table:
+            return result
+        if not rows and presentation.is_terminal:
+            return result._replace(text=render.NO_MATCH if is_filtered or names or options.where else render.NO_GROUPS)
+        return result._replace(text=join_lines([*match.heading("Groups"), *view.table(rows)]))
+
+    return show_list(admin, render.GROUPS, options, presentation, report)
+
+
+def _read_rows(
+    admin: Admin, view: ListView[GroupRow], groups: Sequence[GroupListing], failed: Failed
+) -> list[GroupRow]:
+    """Read the figures that the columns need. Errors are added to `failed` only if the user has asked for them."""
+    if not groups or not view.needs(render.MEMBERS):
+        return [GroupRow(group) for group in groups]
+
+    def start[Value](
+        name: str, read: Callable[[Admin, Failed], Mapping[str, Value]]
+    ) -> Callable[[], Mapping[str, Value]]:
+        errors: Failed = {}
+        wait = view.start(name, lambda admin: read(admin, errors))
+
+        def known() -> Mapping[str, Value]:
+            result = wait()
+            failed.update(errors if view.is_asked(name) else {})
+            return {} if isinstance(result, Unknown) else result
+
+        return known
+
+    admin.lend_connections()
+    wait_for_members = start(render.MEMBERS, lambda admin, errors: positions.read_members(admin, groups, errors))
+    offsets = start(render.OFFSETS, lambda admin, errors: positions.read_offsets(admin, groups, errors))()
+    members = wait_for_members()
+    partitions = start(
+        render.LOGS, lambda admin, errors: positions.read_partition_rows(admin, members, offsets, errors)
+    )()
+    return [
+        GroupRow(
+            group,
+            member_count=len(members[group.id]) if group.id in members else None,
+            topics=topics_of(members[group.id], offsets[group.id])
+            if group.id in members and group.id in offsets
+            else None,
+            partitions=partitions.get(group.id),
+        )
+        for group in groups
+    ]
