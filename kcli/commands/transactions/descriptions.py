@@ -3,13 +3,13 @@
 import click
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import TopicPartition, item_errors
 from kcli.clock import wall_clock_ms
 from kcli.command_line import argparse4j, options
 from kcli.command_line.list_options import ListOptions, list_options
 from kcli.command_line.option_types import Duration
 from kcli.commands.transactions import render
-from kcli.commands.transactions.queries import explain_failure, producers_of
+from kcli.commands.transactions.queries import explain_failure, list_ids, producers_of
 from kcli.errors import BrokerError
 from kcli.groups.plan.patterns import EXPRESSION
 from kcli.presentation import Presentation
@@ -61,7 +61,10 @@ def list_(
 
     The columns are transactional-id, state, open-for, producer-id, coordinator, topics and timeout.
     """
-    from kcli.commands.transactions.listing import ListRequest, list_transactions  # the other subcommands draw no list
+    if not (name or listing.is_given or presentation.is_terminal_view):
+        listed, failed = list_ids(admin, duration_filter, transactional_id_pattern)
+        return Report(render.listing(listed), render.listing_data(listed, failed), item_errors.error_lines(failed))
+    from kcli.commands.transactions.listing import ListRequest, list_transactions  # scripts do not need kcli's tables
 
     return list_transactions(admin, ListRequest(name, listing, duration_filter, transactional_id_pattern), presentation)
 

@@ -11,9 +11,8 @@ from kcli.client.model.transactions import Transaction, TransactionListing
 from kcli.clock import wall_clock_ms
 from kcli.command_line.list_options import ListOptions
 from kcli.commands.transactions import render, views
-from kcli.commands.transactions.queries import IDS, Failed, explain_failure
+from kcli.commands.transactions.queries import Failed, list_ids
 from kcli.commands.transactions.views import TransactionRow
-from kcli.groups.plan.groups import incomplete_list_errors
 from kcli.groups.plan.patterns import select_listed
 from kcli.list_view import ListView, show_list
 from kcli.presentation import Presentation
@@ -32,10 +31,7 @@ class ListRequest(NamedTuple):
 
 def list_transactions(admin: Admin, request: ListRequest, presentation: Presentation) -> Report:
     def report(view: ListView[TransactionRow]) -> Report:
-        missing: Failed = {}
-        with explain_failure("list transactions"):
-            listed = admin.list_transactions(missing, longer_than_ms=request.longer_than_ms, pattern=request.pattern)
-        failed = incomplete_list_errors(missing, IDS)
+        listed, failed = list_ids(admin, request.longer_than_ms, request.pattern)
         by_id = {transaction.id: transaction for transaction in listed}
         match, advice = select_listed(request.names, [*by_id], matches_loosely=view.matches_loosely)
         selected = [by_id[name] for name in match.names]
