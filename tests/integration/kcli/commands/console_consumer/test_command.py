@@ -494,7 +494,10 @@ def test_offsets_topic_gets_advice_about_its_formatter(kcli: Kcli) -> None:
     kcli.cluster.add_topic("__consumer_offsets", 1)
     fill(kcli.cluster, (b"k", b"\0\0\0\0\1v"), topic="__consumer_offsets")
     lines, _ = kcli.on_terminal("consume __consumer_offsets -e")
-    assert lines[1:] == ["To decode the records of __consumer_offsets: --formatter OffsetsMessageFormatter"]
+    assert lines[1:] == [
+        r"  \x00\x00\x00\x00\x01v",
+        "To decode the records of __consumer_offsets: --formatter OffsetsMessageFormatter",
+    ]
 
 
 @pytest.mark.parametrize(
