@@ -18,7 +18,7 @@ import click
 
 from kcli.changes.optional_reads import Unknown
 from kcli.client.admin import Admin
-from kcli.client.transport import request_trace
+from kcli.client.transport import request_trace, sockets
 from kcli.command_line.list_options import ListOptions
 from kcli.errors import ClusterChanged, Failure, WrongRule, few_lines, few_of
 from kcli.presentation import Presentation
@@ -67,14 +67,15 @@ class Reads:
                 return read(admin)
 
         wait = self._admin.start_read(read if is_asked else limited)
+        clock = sockets.timeout_clock(self._admin.route, time.monotonic)
 
         @cache
         def result() -> Result | Unknown:
             if self._deadline_s is None:
-                self._deadline_s = time.monotonic() + PATIENCE_S
+                self._deadline_s = clock() + PATIENCE_S
             try:
                 with Wait("the brokers"):
-                    return wait(math.inf if is_asked else self._deadline_s - time.monotonic())
+                    return wait(math.inf if is_asked else self._deadline_s - clock())
             except ClusterChanged, WrongRule:
                 raise
             except (Failure, Rejected) as error:

@@ -12,6 +12,7 @@ from collections.abc import Generator, Iterable, Iterator, Mapping
 from contextlib import ExitStack
 from typing import IO
 
+from kcli.client.connection.kubectl import LOGIN_TIME_FILE
 from kcli.client.connection.registry_configs import URL
 from kcli.client.connection.routes import Route
 from kcli.errors import OUT_OF_MEMORY, Failure, UsageError
@@ -55,10 +56,11 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row]:
     yield {"line": shell_commands.line(("sql", *cluster.cluster_options, "--", statements))}
     with ExitStack() as resources:
         messages = resources.enter_context(unnamed_file(""))
-        process = _start(cluster, query, zone, messages, resources)
+        login_time = resources.enter_context(tempfile.NamedTemporaryFile(prefix="kcli-login-")).name
+        process = _start(cluster, query, zone, messages, login_time, resources)
         assert process.stdout
         count = 0
-        for statement, lines in _by_statement(_lines(process.stdout)):
+        for statement, lines in _by_statement(_lines(process.stdout, login_time)):
             rows = [*map(_row, lines[: MAX_ROWS - count])]
             cells = [[*map(_cell, row.values())] for row in rows]
             yield {"statement": statement, "columns": [*rows[0]] if rows else None, "rows": cells}
@@ -77,7 +79,7 @@ def query_events(cluster: MonitoredCluster, fields: Fields) -> Generator[Row]:
 
 
 def _start(
-    cluster: MonitoredCluster, query: str, zone: str, messages: IO[bytes], resources: ExitStack
+    cluster: MonitoredCluster, query: str, zone: str, messages: IO[bytes], login_time: str, resources: ExitStack
 ) -> subprocess.Popen[bytes]:
     arguments, configs = kcli_arguments(
         ("sql", "--for-monitor", *LIMITS, f"--time-zone={zone}", "--output", "json", "-"), cluster.connection, resources
@@ -94,7 +96,7 @@ def _start(
             pass_fds=[configs],
             env=query_environment(os.environ, cluster.connection.configs)
             | pinned_variables(cluster.connection)
-            | {"TMPDIR": directory},
+            | {"TMPDIR": directory, LOGIN_TIME_FILE: login_time},
         )
     except OSError as error:
         raise Failure(f"kcli cannot be started: {error.strerror}") from error
@@ -126,15 +128,16 @@ def query_environment(environment: Mapping[str, str], configs: Mapping[str, str]
     )
 
 
-def _lines(output: IO[bytes]) -> Iterator[list[bytes]]:
+def _lines(output: IO[bytes], login_time: str) -> Iterator[list[bytes]]:
     """Yield the output lines that have arrived, possibly none, at least every EVENT_INTERVAL_S.
 
-    Raises UsageError if the time limit or size limit is exceeded.
+    login_time  the path of the process's LOGIN_TIME_FILE
+    raises      UsageError: the time limit or size limit is exceeded
     """
     deadline_s, rest, size = time.monotonic() + TIME_LIMIT_S, b"", 0
     with selectors.DefaultSelector() as selector:
         selector.register(output, selectors.EVENT_READ)
-        while time.monotonic() < deadline_s:
+        while time.monotonic() < deadline_s + os.path.getsize(login_time):
             data = os.read(output.fileno(), 1 << 20) if selector.select(EVENT_INTERVAL_S) else None
             if data == b"":
                 return

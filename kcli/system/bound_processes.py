@@ -11,16 +11,21 @@ from subprocess import DEVNULL, PIPE
 from kcli.system import windows_api
 
 # A subshell waits for a line on the pipe $0, or for its end, and then kills the program's own process group.
-_WATCHER = '(read _ <"/dev/fd/$0"; kill -s KILL -- "-$$") >/dev/null 2>&1 & exec "$@"'
+# If the program is in kcli's group, it ends the program's children, of which it is one, and kills the program.
+_WATCHER = """(
+  trap "" TERM; read _ <"/dev/fd/$0"; kill -s KILL -- "-$$"; pkill -P "$$"; kill -s KILL "$$"
+) >/dev/null 2>&1 & exec "$@"
+"""
 
 
 class BoundProcess:
     """A running program, with pipes from its standard output and standard error. Raises OSError.
 
-    shares_input  whether it gets kcli's standard input
+    shares_input     whether it gets kcli's standard input
+    shares_terminal  whether it can open /dev/tty. It then gets Ctrl-C too
     """
 
-    def __init__(self, command: Sequence[str], *, shares_input: bool) -> None:
+    def __init__(self, command: Sequence[str], *, shares_input: bool, shares_terminal: bool) -> None:
         stdin = None if shares_input else DEVNULL
         self._is_killed = threading.Lock()
         if sys.platform == "win32":
@@ -36,7 +41,7 @@ class BoundProcess:
                     stdout=PIPE,
                     stderr=PIPE,
                     pass_fds=[watched_end],
-                    start_new_session=True,
+                    start_new_session=not shares_terminal,
                 )
 
     def kill(self) -> None:

@@ -21,10 +21,10 @@ START_S = 300
 # Each user has a context of the same name. `nobody` is the current one, so that any use of that fails.
 USERS = ("admin", "dev", "viewer", "nobody")
 PLUGIN_CONTEXT = "arn:aws:eks:eu-west-1:1:cluster/shop"  # `dev`, with a login plugin
-# It counts its calls, and first runs the commands in $LOGIN.
+# It counts its calls, and first runs the commands in $KUBE_LOGIN.
 PLUGIN = """#!/bin/sh
 echo >> "$0.calls"
-eval "$LOGIN"
+eval "$KUBE_LOGIN"
 echo '{"apiVersion": "client.authentication.k8s.io/v1", "kind": "ExecCredential", "status": {"token": "TOKEN"}}'
 """
 
@@ -96,6 +96,11 @@ class ControlPlane:
         endpoints = {"kubeletEndpoint": {"Port": self._kubelet_port}}
         status = {"addresses": [{"type": "InternalIP", "address": HOST}], "daemonEndpoints": endpoints}
         self.create("default", resource("Node", "node", status=status))
+
+    def wait_allowed(self, user: str, namespace: str, *action: str) -> None:
+        """A new RoleBinding takes effect after a delay."""
+        question = "auth", "can-i", f"--as={user}", *action
+        until(lambda: self._run(namespace, *question).returncode == 0, START_S, f"the Role of {user}", SLOW_STEP_S)
 
     def create(self, namespace: str, *resources: Mapping[str, object]) -> None:
         self.kubectl(namespace, "create", "-f", "-", stdin=json.dumps(resource("List", "", items=resources)))

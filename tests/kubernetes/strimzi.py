@@ -12,15 +12,16 @@ import re
 import secrets
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from pathlib import Path
 
 from kcli.cluster import certificate_authority
 from kcli_security import stores
-from tests.kubernetes.control_plane import HOST, ControlPlane, resource
+from tests.kubernetes.control_plane import HOST, START_S, ControlPlane, resource
 from tests.support import ROOT
 from tests.support.servers.broker import Broker, kcli
 from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
-from tests.support.waiting import free_port
+from tests.support.waiting import SLOW_STEP_S, free_port, until
 
 NAMESPACE = "kafka"
 BOOTSTRAP = "my-cluster-kafka-bootstrap"
@@ -92,6 +93,8 @@ class Kafka:
             "create rolebinding viewer --role=viewer --user=viewer",
         ):
             self.kubernetes.kubectl(NAMESPACE, *command.split())
+        for user in ("dev", "viewer"):
+            self.kubernetes.wait_allowed(user, NAMESPACE, "list", "pods")
 
     def _configure(self, node: Broker) -> None:
         host = f"{pod_name(node.node_id)}.{HEADLESS}.{NAMESPACE}.svc"
@@ -119,6 +122,10 @@ class Kafka:
         }
 
 
+def _knows_user(node: Broker) -> bool:
+    return b"SCRAM-SHA-512" in kcli("configs", "--describe", "--user=my-user", "-b", node.bootstrap).stdout
+
+
 @contextmanager
 def running_kafka(directory: Path, broker_count: int) -> Iterator[Kafka]:
     """Start a Kubernetes cluster with Kafka. All such clusters have the same names, but not the same cluster id."""
@@ -137,4 +144,6 @@ def running_kafka(directory: Path, broker_count: int) -> Iterator[Kafka]:
         credential = f"--add-config=SCRAM-SHA-512=[password={kafka.password}]"
         result = kcli("configs", "--alter", "--user=my-user", credential, "-b", kafka.nodes[0].bootstrap)
         assert result.returncode == 0, result.stderr
+        for node in kafka.nodes:
+            until(partial(_knows_user, node), START_S, "the user at each broker", SLOW_STEP_S)
         yield kafka

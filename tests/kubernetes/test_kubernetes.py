@@ -9,14 +9,17 @@ import sys
 import urllib.parse
 import urllib.request
 from contextlib import closing, contextmanager
+from itertools import count
 from pathlib import Path
 
 import pytest
 
+from kcli.client.connection.kubectl import LOGIN_TIME_FILE
+from kcli.monitor.sql_query import TIME_LIMIT_S
 from tests.kubernetes.control_plane import PLUGIN_CONTEXT, resource
 from tests.kubernetes.programs import BIN
 from tests.kubernetes.strimzi import BOOTSTRAP, HEADLESS, guide_blocks
-from tests.support.running.terminal import Terminal
+from tests.support.running.terminal import IN_TERMINAL_SESSION, Terminal
 from tests.support.servers import broker as brokers
 from tests.support.waiting import SLOW_STEP_S, free_port, until
 
@@ -26,6 +29,7 @@ WAIT_S = 240
 PROXY = "--proxy kubernetes://dev/kafka"
 PLUGIN = f"--proxy kubernetes://{PLUGIN_CONTEXT}/kafka"
 KEYED = "--reader-property parse.key=true"
+NUMBERS = count()
 
 
 @pytest.fixture(autouse=True)
@@ -43,7 +47,7 @@ def user(kafka, tmp_path, monkeypatch):
 @pytest.fixture
 def topic(request):
     """A new topic in the current context, which uses SCRAM."""
-    name = request.node.originalname
+    name = f"{request.node.originalname}_{next(NUMBERS)}"
     kcli(f"context set prod -b {BOOTSTRAP}:9093 {PROXY} --command-config prod.properties")
     kcli(f"topics create {name} --partitions 6")
     return name
@@ -68,8 +72,8 @@ def assert_round_trip(topic, options=""):
 
 
 @contextmanager
-def started(line, **streams):
-    with subprocess.Popen([sys.executable, "-m", "kcli", *shlex.split(line)], **streams) as process:
+def started(line, launcher=(), **streams):
+    with subprocess.Popen([*launcher, sys.executable, "-m", "kcli", *shlex.split(line)], **streams) as process:
         try:
             yield process
         finally:
@@ -182,9 +186,11 @@ def test_a_kubectl_that_exits_or_hangs_is_replaced(fault):
         pass_records()
 
 
-def test_no_kubectl_survives_sigkill(topic):
+@pytest.mark.parametrize("login", ["", "test -e failed || { touch failed; echo No /dev/tty >&2; exit 1; }"])
+def test_no_kubectl_survives_sigkill(topic, login, monkeypatch):
     kcli(f"produce {topic}", stdin=b"first\n")
-    with started(f"consume {topic} --from-beginning", stdout=subprocess.PIPE) as consumer:
+    monkeypatch.setenv("KUBE_LOGIN", login)
+    with started(f"consume {topic} --from-beginning -b broker-0:9095 {PLUGIN}", stdout=subprocess.PIPE) as consumer:
         assert consumer.stdout.readline() == b"first\n"
         forwards = children(consumer.pid)
     assert forwards
@@ -194,17 +200,25 @@ def test_no_kubectl_survives_sigkill(topic):
 def test_a_slow_login_runs_once_for_all_secrets_and_once_for_each_address_and_expires_no_timeout(kafka, topic):
     kcli(f"produce {topic}", stdin=b"first\n")
     kafka.kubernetes.plugin_calls.write_text("")
-    report = brokers.kcli("doctor", "--json", *PLUGIN.split(), seconds=WAIT_S, LOGIN="sleep 6")
+    report = brokers.kcli("doctor", "--json", *PLUGIN.split(), seconds=WAIT_S, KUBE_LOGIN="sleep 6")
     assert json.loads(report.stdout)["unknown"] == []
     assert kafka.kubernetes.plugin_calls.read_text().count("\n") == 1 + 1 + len(kafka.nodes)
-    assert kcli(f"consume {topic} --from-beginning -n 1 --timeout-ms 5000 {PLUGIN}", LOGIN="sleep 6") == "first\n"
+    assert kcli(f"consume {topic} --from-beginning -n 1 --timeout-ms 5000 {PLUGIN}", KUBE_LOGIN="sleep 6") == "first\n"
 
 
-def test_a_login_plugin_can_ask_on_the_terminal(topic, monkeypatch):
-    monkeypatch.setenv("LOGIN", "test -e cached || { printf 'Your code: ' >&2; read code; echo $code > cached; }")
+def test_a_slow_login_does_not_count_against_max_block_ms(topic):
+    configs = "--command-property max.block.ms=10000 --transactional-id slow"
+    kcli(f"perf produce {topic} --num-records 1 {configs} {PLUGIN}", KUBE_LOGIN="sleep 11")
+
+
+@pytest.mark.parametrize(
+    "prompt", ["printf 'Your code: ' >&2; read code", "printf 'Your code: ' >/dev/tty && read code </dev/tty"]
+)
+def test_a_login_plugin_can_ask_on_the_terminal(topic, prompt, monkeypatch):
+    monkeypatch.setenv("KUBE_LOGIN", f"test -e cached || {{ {prompt} || exit 1; echo $code > cached; }}")
     with closing(Terminal()) as terminal, open(terminal.theirs, "wb") as screen:
         streams = dict.fromkeys(("stdin", "stdout", "stderr"), screen)
-        with started(f"topics list {PLUGIN}", **streams) as process:
+        with started(f"topics list {PLUGIN}", IN_TERMINAL_SESSION, **streams) as process:
             terminal.shows(b"Your code: ")
             terminal.type(b"1234\n")
             assert process.wait(WAIT_S) == 0
@@ -212,9 +226,11 @@ def test_a_login_plugin_can_ask_on_the_terminal(topic, monkeypatch):
     assert Path("cached").read_text() == "1234\n"
 
 
-def test_the_monitor_runs_sql(topic):
+def test_the_monitor_runs_sql_after_a_login_that_is_longer_than_its_time_limit(topic, monkeypatch):
+    login = f'test -z "${LOGIN_TIME_FILE}" || test -e cached || {{ sleep {TIME_LIMIT_S + 1:g}; touch cached; }}'
+    monkeypatch.setenv("KUBE_LOGIN", login)
     kcli(f"produce {topic}", stdin=b"first\n")
-    with started("monitor --port 0", stdout=subprocess.PIPE, text=True) as monitor:
+    with started(f"monitor --port 0 {PLUGIN}", stdout=subprocess.PIPE, text=True) as monitor:
         home, _, key = monitor.stdout.readline().strip().partition("#key=")
         query = urllib.parse.urlencode({"query": f"SELECT value FROM {topic}"})
         request = urllib.request.Request(f"{home}api/sql?{query}", headers={"x-kcli-key": key})

@@ -28,6 +28,8 @@ from kcli.text.shell_commands import quoted
 
 TIMEOUT_S = 60.0
 PROMPT_TIMEOUT_S = 300.0  # a person may have to log in with a browser
+# The variable names a file whose size kcli keeps at the seconds of `waited_s`, for a parent that limits its time.
+LOGIN_TIME_FILE = "KCLI_LOGIN_TIME_FILE"
 _LISTENING = re.compile(rb"Forwarding from 127\.0\.0\.1:(\d+) ")
 # A login plugin shares kubectl's standard error. All that begins otherwise is the plugin's.
 _OWN_MESSAGE = re.compile(r"error: |Error (from server|in configuration)|Unable to (connect|listen)|The connection to")
@@ -93,7 +95,7 @@ def within(limit_s: float) -> Iterator[None]:
 class Kubectl:
     """A kubectl that has ended, or that listens on `port`. Raises ConfigurationError if it cannot be started."""
 
-    def __init__(self, *arguments: str) -> None:
+    def __init__(self, *arguments: str, shares_terminal: bool = False) -> None:
         if not (program := shutil.which("kubectl")):
             raise ConfigurationError(
                 f"kcli needs kubectl for --proxy {KUBERNETES}, and cannot find it",
@@ -102,18 +104,25 @@ class Kubectl:
         self.port: int | None = None
         self.output = bytearray()
         self.error: str | None = None
-        self.has_prompted = False
+        self.has_prompted = self._shares_terminal = shares_terminal  # a prompt on /dev/tty cannot be noticed
+        self.lacks_terminal = False
         self._last_message = ""
         self._is_settled = threading.Event()
         has_terminal = sys.stderr.isatty() and os.isatty(0)  # noqa: TID251 (a login plugin may read from it)
         try:
-            self._child = BoundProcess([program, *arguments], shares_input=has_terminal)
+            self._child = BoundProcess(
+                [program, *arguments], shares_input=has_terminal, shares_terminal=shares_terminal
+            )
         except OSError as error:
             raise ConfigurationError(f"Cannot start {program}: {error.strerror}") from error
         threading.Thread(target=self._read_output, daemon=True).start()
         start_s = time.monotonic()
         try:
+            if shares_terminal:
+                waits.hide_status_line(True)
             while not self._is_settled.wait(STEP_S):
+                if path := os.environ.get(LOGIN_TIME_FILE):
+                    os.truncate(path, math.ceil(waited_s()))
                 timeout_s = PROMPT_TIMEOUT_S if self.has_prompted else TIMEOUT_S
                 if time.monotonic() - start_s > min(timeout_s, _logins.limit_s):
                     break
@@ -157,7 +166,11 @@ class Kubectl:
                     if _OWN_MESSAGE.match(line):
                         self._last_message = line.strip().removeprefix("error: ")
                     is_own = is_own or bool(_OWN_MESSAGE.match(line) or _LOG_LINE.match(line))
-                    if not (is_own or self._is_settled.is_set()):
+                    if is_own or self._is_settled.is_set():
+                        continue
+                    if "/dev/tty" in line and not self._shares_terminal:
+                        self.lacks_terminal = True
+                    else:
                         self.has_prompted = True
                         waits.hide_status_line(True)
                         print_message(line, nl=False)
@@ -174,7 +187,11 @@ def request(namespace: Namespace, goal: str, *arguments: str) -> Kubectl:
         turn.enter_context(_logins.turn)
         if namespace.context in _logins.silent_contexts:
             turn.close()
-        kubectl = Kubectl(f"--context={namespace.context}", f"--namespace={namespace.name}", *arguments)
+        arguments = f"--context={namespace.context}", f"--namespace={namespace.name}", *arguments
+        kubectl = Kubectl(*arguments)
+        # Only if necessary, since Ctrl-C then closes the tunnel; and not within a limit, which leaves no time to reply.
+        if kubectl.error and kubectl.lacks_terminal and _logins.limit_s == math.inf:
+            kubectl = Kubectl(*arguments, shares_terminal=True)
         if kubectl.has_prompted:
             _logins.silent_contexts.discard(namespace.context)
         elif not kubectl.error:

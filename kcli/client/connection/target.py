@@ -79,7 +79,7 @@ def connection(
         context = source.context
         # Another kubeconfig may have a context of the same name, and its cluster the same services and Secrets.
         if source.cluster_id and (namespace := routes.namespace_of(source_proxy)):
-            pin = _stored_pin(source, namespace)
+            pin = _stored_pin(source, namespace, "KUBECONFIG" if proxy == source_proxy else "--proxy")
     Route(configs)  # an invalid route is reported before any client starts
     return Connection(properties.parse_addresses(address), configs, context, pin)
 
@@ -91,11 +91,11 @@ def proxy_of(source: contexts.ClusterSource) -> str | None:
     return properties.load(source.config).get(routes.PROXY)
 
 
-def _stored_pin(source: contexts.ClusterSource, namespace: routes.Namespace) -> ClusterPin:
+def _stored_pin(source: contexts.ClusterSource, namespace: routes.Namespace, suspect: str) -> ClusterPin:
     from kcli.text import shell_commands  # few contexts need it
 
     command = shell_commands.line(("context", "set", str(source.context), "--proxy", str(namespace)))
-    advice = f"No change was sent to it. Check KUBECONFIG. If the cluster of {source.description} is new: {command}"
+    advice = f"No change was sent to it. Check {suspect}. If the cluster of {source.description} is new: {command}"
     return ClusterPin(source.cluster_id, advice)
 
 

@@ -36,7 +36,7 @@ class AvailablePartitions:
     def _wait_for(self, name: str) -> None:
         """Wait until the topic is in the metadata. Brokers may create a missing topic, as for Kafka's clients."""
         network = self._network
-        start_ms, notice_sent, other_topics = network.now_ms(), False, None
+        start_ms, notice_sent, other_topics = network.timeout_clock_ms(), False, None
         network.keep_metadata_of({name, *self._known})
         previous_view = network.topology.topics.get(name)
         while not self._has_partitions(name):
@@ -46,7 +46,7 @@ class AvailablePartitions:
                 raise BrokerError(error, f"Invalid topics: [{name}]")
             if error == ErrorCode.TOPIC_AUTHORIZATION_FAILED:
                 raise BrokerError(error, f"Not authorized to access topics: [{name}]")
-            waited_ms = network.now_ms() - start_ms
+            waited_ms = network.timeout_clock_ms() - start_ms
             if waited_ms >= self._max_block_ms:
                 message = f"Topic {name} not present in metadata after {self._max_block_ms} ms."
                 raise Failure(message, did_you_mean(name, other_topics or ()))

@@ -55,9 +55,9 @@ class BatchProducer(Sender):
     def next_number(self, partition: TopicPartition) -> Number:
         """Return the producer id, epoch and sequence of a partition's next batch, waiting for an id. Raises Failure."""
         queue = self._queue_of(*partition)
-        deadline_ms = self._network.now_ms() + self._configs.max_block_ms
+        deadline_ms = self._network.timeout_clock_ms() + self._configs.max_block_ms
         while not self._producer_ids.prepare(queue):
-            if self._network.now_ms() >= deadline_ms:
+            if self._network.timeout_clock_ms() >= deadline_ms:
                 raise Unreachable(f"No broker has assigned a producer id within {self._configs.max_block_ms} ms.")
             self._producer_ids.request_id()
             self._network.poll(self._configs.retry_backoff_ms)

@@ -24,7 +24,7 @@ def _clock() -> float:
     return time.monotonic() - kubectl.waited_s()
 
 
-class _Forward:
+class Forward:
     """The kubectl for one address, and its successors."""
 
     def __init__(self, namespace: Namespace, address: Address, pods: _Pods) -> None:
@@ -38,6 +38,7 @@ class _Forward:
         self._silent_since_s = math.inf
 
     def port(self) -> int:
+        """Return the port of 127.0.0.1 that leads to the address. Raises TunnelFailed, ConfigurationError."""
         with self._lock:
             if self._kubectl and (port := self._kubectl.port):
                 return port
@@ -73,14 +74,20 @@ class _Forward:
                 return kubectl.request(self._namespace, goal, *forward, target, f":{port}")
         return kubectl.request(self._namespace, goal, *forward, last, f":{port}")
 
-    def on_response(self) -> None:
+    @contextmanager
+    def replacing_if_silent(self) -> Iterator[None]:
+        """Enclose the first exchange on a new connection. If such exchanges only time out, kubectl is replaced."""
+        start_s = _clock()
+        try:
+            yield
+        except Exception as error:
+            is_silent = any(isinstance(cause, TimeoutError) for cause in causes(error))
+            if is_silent and self._kubectl and start_s >= self._started_s:
+                self._silent_since_s = min(self._silent_since_s, start_s)
+                if _clock() - self._silent_since_s >= HUNG_S:
+                    self._kubectl.kill()
+            raise
         self._silent_since_s = math.inf
-
-    def on_timeout(self, start_s: float) -> None:
-        if self._kubectl and start_s >= self._started_s:
-            self._silent_since_s = min(self._silent_since_s, start_s)
-            if _clock() - self._silent_since_s >= HUNG_S:
-                self._kubectl.kill()
 
 
 class _Pods:
@@ -106,30 +113,12 @@ class _Pods:
             return f"pod/{self._by_ip.pop(ip)}"
 
 
-_forwards: dict[tuple[Namespace, Address], _Forward] = {}
+_forwards: dict[tuple[Namespace, Address], Forward] = {}
 _pods: dict[Namespace, _Pods] = {}
 after_fork(_forwards.clear)  # the new process lacks the threads that watch its parent's kubectl
 after_fork(_pods.clear)
 
 
-def _forward(namespace: Namespace, address: Address) -> _Forward:
+def forward_to(namespace: Namespace, address: Address) -> Forward:
     pods = _pods.setdefault(namespace, _Pods(namespace))
-    return _forwards.setdefault((namespace, address), _Forward(namespace, address, pods))
-
-
-def local_address(namespace: Namespace, address: Address) -> Address:
-    """Return an address of this machine that leads to one in Kubernetes. Raises TunnelFailed, ConfigurationError."""
-    return "127.0.0.1", _forward(namespace, address).port()
-
-
-@contextmanager
-def replacing_if_silent(namespace: Namespace, address: Address) -> Iterator[None]:
-    """Enclose the first exchange on a new connection. If such exchanges only time out, kubectl is replaced."""
-    start_s = _clock()
-    try:
-        yield
-    except Exception as error:
-        if any(isinstance(cause, TimeoutError) for cause in causes(error)):
-            _forward(namespace, address).on_timeout(start_s)
-        raise
-    _forward(namespace, address).on_response()
+    return _forwards.setdefault((namespace, address), Forward(namespace, address, pods))

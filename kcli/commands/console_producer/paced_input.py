@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager
 
+from kcli.client.pipeline.network import Network
 from kcli.client.producer.producer import Producer
 from kcli.commands.console_producer.ledger import LineLedger
 from kcli.commands.console_producer.pace import Pace
@@ -22,7 +23,7 @@ class PacedInput:
         producer: Producer,
         ledger: LineLedger,
         *,
-        now_ms: Callable[[], float],
+        network: Network,
         max_block_ms: int,
         sync: bool,
         stopped: Callable[[], bool],
@@ -31,7 +32,7 @@ class PacedInput:
         self._pace = pace
         self._producer = producer
         self._ledger = ledger
-        self._now_ms = now_ms
+        self._network = network
         self._max_block_ms = max_block_ms
         self._sync = sync
         self._stopped = stopped
@@ -58,20 +59,20 @@ class PacedInput:
     def _wait_for_turn(self) -> int:
         """Return the number of records that are due, or 0 after a stop."""
         while True:
-            self._producer.poll(0 if self._stopped() else max(self._pace.next_turn_ms - self._now_ms(), 0))
+            self._producer.poll(0 if self._stopped() else max(self._pace.next_turn_ms - self._network.now_ms(), 0))
             if self._stopped():
                 return 0
-            now_ms = self._now_ms()
+            now_ms = self._network.now_ms()
             if count := self._pace.take_turn(now_ms, self._ledger.pending):
                 return count
             if now_ms >= self._pace.next_turn_ms:
                 self._wait_for_brokers()
 
     def _wait_for_brokers(self) -> None:
-        deadline_ms = self._now_ms() + self._max_block_ms
+        deadline_ms = self._network.timeout_clock_ms() + self._max_block_ms
         with self._show_wait():
             while self._ledger.pending >= self._pace.max_pending and not self._stopped():
-                remaining_ms = deadline_ms - self._now_ms()
+                remaining_ms = deadline_ms - self._network.timeout_clock_ms()
                 if remaining_ms <= 0:
                     raise Failure(
                         f"The brokers did not acknowledge the pending records within {self._max_block_ms} ms",

@@ -36,9 +36,9 @@ class PartitionCheck:
     def _look_up(self) -> None:
         network = self._network
         start_ms = network.now_ms()
-        deadline_ms = start_ms + self._max_block_ms
+        deadline_ms = network.timeout_clock_ms() + self._max_block_ms
         network.refresh_metadata()
-        while network.metadata_at < start_ms and (remaining_ms := deadline_ms - network.now_ms()) > 0:
+        while network.metadata_at < start_ms and (remaining_ms := deadline_ms - network.timeout_clock_ms()) > 0:
             self._producer.poll(remaining_ms)
         saved_ms = min(start_ms - self._next_lookup_ms, (MAX_QUICK_LOOKUPS - 1) * LOOKUP_INTERVAL_MS)
         self._next_lookup_ms = network.now_ms() + LOOKUP_INTERVAL_MS - saved_ms

@@ -13,7 +13,7 @@ import pytest
 from tests.campaigns.portable import wine
 from tests.campaigns.safety_checks.planted import BUGS
 from tests.campaigns.smoke import CHAOS_SEED, need_kafka
-from tests.kubernetes.programs import need_installers
+from tests.kubernetes.programs import need_downloads
 from tests.support.machines import hosts, image
 from tests.support.running.browser import find_chromium
 from tests.support.thorough import FIRST_SEED
@@ -175,7 +175,7 @@ PARTS = {
         "python -m pytest -rfEs --timeout 600 tests/browser", 4, tests=("tests/browser/",), requirement=find_chromium
     ),
     "kubernetes": ReleasePart(
-        "python -m pytest -rfEs tests/kubernetes", 4, ("docs/guides/",), ("tests/kubernetes/",), need_installers
+        "python -m pytest -rfEs tests/kubernetes", 4, ("docs/guides/",), ("tests/kubernetes/",), need_downloads
     ),
     **split(
         "hosts",

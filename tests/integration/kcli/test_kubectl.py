@@ -134,12 +134,19 @@ def test_the_prompt_of_a_login_plugin_is_shown():
     assert kcli(f"topics list {CLUSTER}", FIRST="printf 'Open this page' >&2; sleep 0.2") == ["Open this page"]
 
 
+def test_a_login_plugin_that_needs_the_terminal_runs_again():
+    login = "test -e failed || { touch failed; echo 'cannot open /dev/tty' >&2; exit 1; }"
+    assert kcli(f"topics list {CLUSTER}", FIRST=login) == []
+    assert Path("calls").read_text().count("service/bootstrap") == 2
+
+
 def test_a_context_keeps_its_cluster_until_another_is_confirmed(broker):
     store_cluster_id("old", protection="read-only")
     kcli("context set prod --writable")
     first, advice = kcli("topics create astray", 1)
     assert f"its id is {broker.cluster_id}, and was old" in first
     assert advice.endswith("kcli context set prod --proxy kubernetes://dev/kafka")
+    assert "Check --proxy." in kcli("topics create astray --proxy kubernetes://staging/kafka", 1)[1]
     assert "add --yes" in kcli("context set prod -b other:9092", 1)[-1]
     assert contexts.load().named["prod"]["bootstrap-server"] == "bootstrap:9092"
     kcli("context set prod --proxy kubernetes://dev/kafka --yes")

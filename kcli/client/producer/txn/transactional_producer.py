@@ -276,9 +276,9 @@ class TransactionalProducer(Producer):
         """Block until the transaction coordinator has completed `operation`, for at most max.block.ms."""
         state = self._transactions.state
         network = self._network
-        deadline_ms = network.now_ms() + self._configs.max_block_ms
+        deadline_ms = network.timeout_clock_ms() + self._configs.max_block_ms
         while not state.is_settled:
-            remaining_ms = deadline_ms - network.now_ms()
+            remaining_ms = deadline_ms - network.timeout_clock_ms()
             if remaining_ms <= 0:
                 raise Failure(f"Timeout expired after {self._configs.max_block_ms}ms while awaiting {operation}")
             self._transactions.request_id()
