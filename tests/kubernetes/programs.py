@@ -48,7 +48,7 @@ def _download_all() -> None:
         shutil.rmtree(DIRECTORY, ignore_errors=True)
         with tempfile.TemporaryDirectory(prefix="kcli-mamba-") as cache:
             channel = ["--override-channels", "--channel", "conda-forge"]
-            _download("micromamba", "create", "-qy", "--root-prefix", cache, "-p", str(DIRECTORY), *channel, *PACKAGES)
+            _download("micromamba", "create", "-y", "--root-prefix", cache, "-p", str(DIRECTORY), *channel, *PACKAGES)
         complete.touch()
     _download("go", "-C", str(KUBELET_SOURCE), "mod", "download")
 
