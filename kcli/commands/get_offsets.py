@@ -168,7 +168,7 @@ def _report_missing_records(admin: Admin, partitions: Sequence[TopicPartition], 
         else:
             without_record.append(str(partition))
     if without_record:
-        print_message(f"These partitions have no record at or after that timestamp: {few_of(without_record)}")
+        print_message(f"Brokers find no record at or after that timestamp in: {few_of(without_record)}")
     if missed:
         message = "These partitions have a record at or after that timestamp, although their brokers have found none"
         print_message(f"{message}: {few_of(missed)}")
