@@ -185,9 +185,9 @@ class _Run:
         state.save(self._cluster, plan.with_partitions(clone, ends))
         self._warn(logs, groups)
         if late_records.is_failure(late):
-            failures += (late_records.describe(late, late_records.COPY_ADVICE),)
+            failures += (late_records.describe(late, late_records.CLONE_ADVICE),)
         elif late:
-            print_message(late_records.describe(late, late_records.COPY_ADVICE))
+            print_message(late_records.describe(late, late_records.CLONE_ADVICE))
         partitions = [CopiedPartition(log, copier.records[tp], copier.bytes[tp]) for tp, log in logs.items()]
         counts = {group: len(offsets) for group, offsets in groups.items()}
         schema_count = self._source.schemas.count if self._source.schemas else None

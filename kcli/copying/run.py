@@ -148,7 +148,7 @@ class _CopyRun:
         source = self._clusters.source
         late = late_records.find(source, cuts, request.bounds, selected=request.filter, rate=request.rate)
         if late and (request.dry_run or not late_records.is_failure(late)):
-            self._risks.warn(late_records.describe(late, late_records.COPY_ADVICE))
+            self._risks.warn(late_records.describe(late, late_records.copy_advice(request.bounds)))
         return late
 
     def _check_open_transactions(self) -> None:

@@ -89,7 +89,7 @@ class Transfer:
         elif deleted_copies:
             errors.append(render.copies_deleted(deleted_copies))
         if late_records.is_failure(copy_plan.late):
-            errors.append(late_records.describe(copy_plan.late, late_records.COPY_ADVICE))
+            errors.append(late_records.describe(copy_plan.late, late_records.copy_advice(request.bounds)))
         for problem in request.filter_problems():
             self._risks.warn(problem)
         if not (last.totals.records or last.round or last.left) and (notes := request.binary_notes()):

@@ -15,6 +15,7 @@ from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
 from kcli.records.ranges.leaderless import partition_names
 from kcli.records.ranges.look_ahead import LookAhead, records_of
 from kcli.records.ranges.offset_range import LATE_MS, Bounds, Cut, LateRecords
+from kcli.text.format_timestamps import format_utc
 from kcli.text.units import count_of
 from kcli_protocol.records.fast_reader import FastRecord
 
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
     from kcli.records.ranges.source import RangeSource
 
 NO_FILTER = RecordFilter()
-COPY_ADVICE = "The next range, with this time as its --since, includes them. To accept the cut, add --no-read-to-end."
+CLONE_ADVICE = "A run without --until clones them too. To accept the cut, add --no-read-to-end."
 
 
 class LateCounter:
@@ -98,6 +99,14 @@ def _count_matches(records: Sequence[FastRecord], topic: str, selected: RecordFi
 
 def is_failure(late: Sequence[LateRecords]) -> bool:
     return any(part.is_majority for part in late)
+
+
+def copy_advice(bounds: Bounds) -> str:
+    """The time is exact, because a relative one moves. Another --until could end at the same newer record."""
+    return (
+        f"To copy the rest, including them, use --since {format_utc(bounds.until_ms or 0)} without --until. "
+        "To accept the cut, add --no-read-to-end."
+    )
 
 
 def describe(late: Sequence[LateRecords], advice: str) -> str:

@@ -1,6 +1,7 @@
 """kcli copy and kcli dead-letters by time, in a topic whose timestamps are out of order."""
 
 import json
+import re
 
 import pytest
 from confluent_kafka import Producer
@@ -48,6 +49,13 @@ def test_a_copy_delivers_its_cut_and_fails_if_most_records_are_late(kcli):
     assert ("The time range lacks 2 late records" in err, code) == (True, 1)
     assert [kcli(line)[2], kcli(f"{line} --no-read-to-end")[2]] == [1, 0]
     assert kcli("consume part --until latest")[0] == "3\n"
+
+
+def test_the_advice_of_a_copy_leads_to_its_late_records(kcli):
+    _, err, _ = kcli(f"copy events --to-topic rest --create --yes {RANGE}")
+    since = re.search(r"use (--since \S+) without --until", err)[1]
+    assert kcli(f"copy events --to-topic rest --yes {since}")[2] == 0
+    assert kcli("consume rest --until latest")[0] == kcli("consume events --from-offset 1 --until latest")[0]
 
 
 def test_a_repeated_copy_compares_the_late_records_with_its_whole_range(kcli):
