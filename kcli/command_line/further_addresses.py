@@ -20,7 +20,7 @@ PRINCIPAL_TYPES = ("user", "group")
 # The positional options and arguments whose values never look like an address. Others may: a group can be web:8080.
 UNLIKE_ADDRESSES = frozenset({
     "--topic", "--reassignment-json-file", "topics", "sources", "words", "factor", "rate", "ids", "brokers", "places",
-    "checks", "entry", "query",
+    "checks", "entry", "query", "--for",
 })  # fmt: skip
 # The flags that take the place of a positional argument.
 INSTEAD_OF_NAMES = ("all-groups", "generate-name")

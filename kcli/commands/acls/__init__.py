@@ -21,7 +21,7 @@ ACTIONS = {
         plan.ListRequest,
         schema="list",
         ignored=("operation", "force", "yes"),
-        positional=options.Positional("--name", default_action="list"),
+        positional=options.Positional("--for", default_action="list"),
     ),
     "add": options.Action(
         "Add ACLs.",
@@ -60,9 +60,9 @@ def check_options(given: GivenOptions) -> None:
         raise UsageError("Only one of --bootstrap-server or --bootstrap-controller must be specified")
     if sum(map(given.has, ACTIONS)) != 1:
         raise UsageError("Command must include exactly one action: --list, --add, --remove. ")
-    if given.has("name") and (selector := next(filter(given.has, SELECTORS), None)):
+    if given.has("for") and (selector := next(filter(given.has, SELECTORS), None)):
         advice = f"Repeat --{selector} for each value. If the shell has expanded a star, quote it."
-        raise UsageError(f"'{given.values('name')[0]}' is not a valid argument here", advice)
+        raise UsageError(f"'{given.values('for')[0]}' is not a valid argument here", advice)
     given.reject_foreign("producer", "consumer", "allow-host", "allow-principal", "deny-host", "deny-principal")
     given.forbid("producer", "operation", "deny-principal", "deny-host")
     given.forbid("consumer", "operation", "deny-principal", "deny-host")
@@ -132,7 +132,7 @@ def check_options(given: GivenOptions) -> None:
     help="Only ACLs for these principals.",
 )
 @click.option(
-    "--name",
+    "--for",
     "names",
     metavar="NAME",
     multiple=True,

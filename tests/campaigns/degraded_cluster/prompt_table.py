@@ -30,9 +30,9 @@ BEFORE = {
     "reassign drain 1 --end --execute": ("reassign drain 1 --yes",),
     "copy users --to-topic bystander": ("copy users --to-topic bystander --key u7",),
 }
-# These need what the simulation lacks: gigabytes, a lost ISR, processes, real time, SSH or a known run's ID. Their
-# declarations are compared with the table in test_declared_prompts.py.
-NOT_SIMULATED = ("sql", "leader-election unclean", "cluster", "perf max", "hosts", "reassign apply 2027")
+# These need what the simulation lacks: gigabytes, a lost ISR, processes, real time, SSH, kubectl or a known run's
+# ID. Their declarations are compared with the table in test_declared_prompts.py.
+NOT_SIMULATED = ("sql", "leader-election unclean", "cluster", "perf max", "hosts", "reassign apply 2027", "context set")
 ASKS = "asks"
 PROCEEDS = "proceeds"
 NEEDS_YES = "needs --yes"

@@ -17,6 +17,7 @@ ROWS = {
     "commands/console_consumer/filtered_group": ["consuming as a group"],
     "commands/configs/refill_undo": ["undoing"],
     "commands/consumer_groups/subcommands": ["undoing", "copying offsets"],
+    "commands/context": ["pointing a context"],
     "copying/risks": ["copying records"],
     "dead_letters/replay": ["replaying"],
     "commands/delete_records": ["changing an internal topic", "deleting records"],
