@@ -9,7 +9,13 @@ from collections.abc import Mapping
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any
 
-from kcli.client.connection.properties import HIDDEN, hide_secrets, hide_url_passwords, is_secret
+from kcli.client.connection.properties import (
+    HIDDEN,
+    hide_kubernetes_secrets,
+    hide_secrets,
+    hide_url_passwords,
+    is_secret,
+)
 from kcli.perf import hdr_histogram
 from kcli.perf.client_option import KAFKA_PYTHON
 from kcli.perf.latency_kinds import END_TO_END, SCHEDULE_TO_ACK, SEND_TO_ACK, SHARE_NAMES, Period
@@ -96,7 +102,7 @@ def period(stats: RunStats) -> dict[str, Any]:
 def configs(texts: Mapping[str, str]) -> dict[str, str]:
     """Return the client configs sorted by name, with passwords and other secrets masked."""
     return {
-        hide_secrets(name): HIDDEN if is_secret(name, text) else hide_url_passwords(text)
+        hide_secrets(name): HIDDEN if is_secret(name, text) else hide_url_passwords(hide_kubernetes_secrets(text))
         for name, text in sorted(texts.items())
     }
 

@@ -20,6 +20,7 @@ PACKAGE = "org.apache.kafka.common.config.provider."
 ALLOWED = "allowlist.pattern"  # must match the whole name of a variable
 MIN_HIDDEN_LENGTH = 4  # a shorter value, such as 1 or SSL, is more likely a word of the message than a secret
 _VARIABLE = re.compile(r"\$\{([^}:]*):(?:([^}]*?):)?([^}]*)\}")
+_CHOICES = r"(?-i:\b(?:one of|Choose from) (?:[A-Z][\w.-]*, )+[A-Z][\w.-]*)"
 
 
 class ValueSources(NamedTuple):
@@ -82,10 +83,10 @@ def hide_values(text: str, placeholders: Mapping[str, str]) -> str:
     }
     if not spellings:
         return text
-    # The longest comes first. Placeholders and the dotted names of configs stay as they are.
+    # The longest comes first. Placeholders, the dotted names of configs, and lists of valid values stay as they are.
     values = "|".join(map(re.escape, sorted(spellings, key=len, reverse=True)))
     return re.sub(
-        rf"(?i)(?<![^\W_])(?<!\w\.)({values})(?![^\W_]|\.[a-z])|\$\{{[^}}]*\}}",
+        rf"(?i)(?<![^\W_])(?<!\w\.)({values})(?![^\W_]|\.[a-z])|\$\{{[^}}]*\}}|{_CHOICES}",
         lambda match: spellings.get(match[1].lower(), "(hidden)") if match[1] else match[0],
         text,
     )

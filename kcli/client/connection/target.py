@@ -51,7 +51,9 @@ def connection(
         source = source._replace(config=None)
     source_proxy = proxy_of(source) if source else None
     proxy = route.configs.get(routes.PROXY) or explicit.get(routes.PROXY) or source_proxy
-    configs = routes.override(_normalize_configs(properties.resolve_configs(explicit, proxy)), route.configs)
+    providers = _providers_in(source.config) if source and source.config else {}
+    configs = properties.resolve_configs(providers | explicit, proxy)
+    configs = routes.override(_normalize_configs(configs), route.configs)
     pin = ClusterPin()
     address = bootstrap if bootstrap is not None else configs.get(BOOTSTRAP)
     if address is not None and context is not None:
@@ -135,6 +137,11 @@ def affects_connection(pair: str) -> bool:
     """Whether a key=value string is an address, a route or a credential."""
     prefixes = (BOOTSTRAP, *routes.OPTIONS, *CREDENTIAL_PREFIXES, *registry_configs.CREDENTIAL_PREFIXES)
     return pair.strip().startswith(prefixes)
+
+
+def _providers_in(path: str) -> dict[str, str]:
+    """The config providers of a context, which also serve the configs that override its own."""
+    return {name: value for name, value in properties.load(path).items() if name.startswith("config.providers")}
 
 
 def _of_context(path: str, proxy: str | None) -> dict[str, str]:

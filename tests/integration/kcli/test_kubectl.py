@@ -4,11 +4,15 @@ import base64
 import json
 import os
 import shlex
+import threading
 from pathlib import Path
 
 import pytest
 
-from kcli.client.connection import contexts
+from kcli import list_view
+from kcli.client.admin import connect
+from kcli.client.connection import Connection, contexts, kubectl
+from kcli.client.connection.routes import Namespace
 from tests.support.servers import broker as brokers
 
 # Each port forward "listens" at the broker itself, which advertises the IP of the pod kafka-0.
@@ -32,7 +36,10 @@ def user(broker, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     Path("kubectl").write_text(KUBECTL)
     Path("kubectl").chmod(0o700)
-    values = {"user": {"name": b"ann", "store.p12": b"\xff"}, "settings": {"protocol": b"PLAINTEXT"}}
+    values = {
+        "user": {"name": b"ann", "token": b"hunter2", "store.p12": b"\xff"},
+        "settings": {"protocol": b"PLAINTEXT"},
+    }
     secrets = [
         {"metadata": {"name": name}, "data": {key: base64.b64encode(value).decode() for key, value in data.items()}}
         for name, data in values.items()
@@ -122,6 +129,39 @@ def test_one_kubectl_reads_all_secrets_through_the_proxy_of_the_context(broker):
         "--context=dev --namespace=kafka port-forward --address=127.0.0.1 --pod-running-timeout=2s "
         "service/bootstrap :9092",
     ]
+
+
+def test_the_providers_of_a_context_serve_the_command_line(broker):
+    Path("client").write_text(PROVIDER)
+    store_cluster_id(broker.cluster_id, **{"command-config": os.path.abspath("client")})
+    assert kcli("topics list --command-property security.protocol=${s:settings:protocol}") == []
+
+
+def test_the_result_of_a_benchmark_has_no_value_of_a_secret():
+    Path("client").write_text(f"{PROVIDER}client.id=app-${{s:user:token}}")
+    line = f"perf produce measured --num-records 1 --json {CLUSTER} --command-config client"
+    configs = json.loads(brokers.kcli(*line.split()).stdout)["client"]
+    assert configs["client.id"] == "app-${s:user:token}"
+
+
+def test_a_list_leaves_the_time_of_a_login_out_of_its_patience(monkeypatch):
+    monkeypatch.setattr(list_view, "PATIENCE_S", 0.1)
+    os.mkfifo("login")
+    monkeypatch.setenv("FIRST", "echo > login; cat login")
+    login = threading.Thread(target=kubectl.request, args=(Namespace("dev", "kafka"), "log in", "get", "pods"))
+    login.start()
+    Path("login").read_text()  # the login has begun, and lasts until the test ends it
+
+    def slow_read(admin):
+        login.join(3 * list_view.PATIENCE_S)
+        return 42
+
+    try:
+        with connect(Connection((("bootstrap", 9092),), {"kcli.proxy": "kubernetes://dev/kafka"})) as admin:
+            assert list_view.Reads(admin).start(slow_read)() == 42
+    finally:
+        Path("login").write_text("")
+        login.join()
 
 
 def test_no_tunnel_leads_into_another_namespace():

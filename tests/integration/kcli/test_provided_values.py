@@ -31,6 +31,38 @@ def test_a_client_shows_the_placeholder(config, value, broker, tmp_path):
     assert "c2vjcmv0" not in output.lower()
 
 
+@pytest.mark.parametrize(
+    ("config", "value", "lines"),
+    [
+        (
+            "security.protocol",
+            "SASL",
+            ["security.protocol: ${env:KEY} is not one of PLAINTEXT, SSL, SASL_PLAINTEXT, SASL_SSL"],
+        ),
+        (
+            "ssl.enabled.protocols",
+            "TLSv1",
+            ["ssl.enabled.protocols=${env:KEY} leaves no TLS version", "Choose from TLSv1.2, TLSv1.3."],
+        ),
+        ("ssl.cipher.suites", "A1B2, C3D4", ["ssl.cipher.suites: OpenSSL supports none of ${env:KEY}"]),
+        (
+            "ssl.keystore.location",
+            KEY,
+            [
+                "Cannot use the TLS files ${env:KEY}: this is PEM text, but a location must be the path of a file",
+                "Put PEM text into ssl.keystore.key, ssl.keystore.certificate.chain or ssl.truststore.certificates.",
+            ],
+        ),
+    ],
+    ids=["protocol", "version", "cipher suites", "key"],
+)
+def test_an_error_says_what_is_valid(config, value, lines, broker):
+    configs = PROVIDER | {"security.protocol": "SSL", config: "${env:KEY}"}
+    options = [f"--command-property={name}={text}" for name, text in configs.items()]
+    output = kcli("topics", "list", "-b", broker.bootstrap, *options, KEY=value).stderr.decode()
+    assert output.splitlines()[: len(lines)] == lines
+
+
 @pytest.mark.parametrize("command", ["server-start", "storage info -c"])
 def test_a_server_shows_the_placeholder(command, tmp_path):
     node = Broker(tmp_path, PROVIDER | {"num.partitions": "${env:KEY}"})
