@@ -96,7 +96,7 @@ def test_command_names_borrowed_from_other_programs_work_as_aliases(tmp_path: Pa
         ("frobnicate", "Try 'kcli --help'."),
         ("topics erase orders", f"Specify an action first: {', '.join(topics.ACTIONS)}, history, undo."),
         ("topics descibe", "Did you mean describe?"),
-        ("acls --list orders", "Did you mean --topic orders?"),
+        ("acls --remove orders", "Did you mean --topic orders?"),
         ("topics --list --broker-list a:1", "--broker-list is --bootstrap-server now."),
         ("topics --list --consumer.config f", "--consumer.config is --command-config now."),
         ("console-consumer --offsets 5", "Did you mean --offset?"),

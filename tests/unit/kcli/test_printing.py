@@ -128,4 +128,4 @@ def test_a_line_feed_in_a_name_does_not_begin_a_line(tmp_path, command, columns)
 
 def test_a_line_feed_in_a_name_stays_in_the_title_of_its_configs():
     config = ConfigEntry("consumer.session.timeout.ms", "50000", "DYNAMIC_GROUP_CONFIG")
-    assert views.configs("groups", {"a\nb": [config]}, every=True, is_named=True).startswith("Group a\\nb\n")
+    assert views.configs("groups", {"a\nb": [config]}, every=True).startswith("Group a\\nb\n")

@@ -22,7 +22,7 @@ def printed(consumer: Reader, last: int) -> list[bytes | None]:
     consumer.fetcher.assign(read_range.starts(consumer.fetcher, [T0]))
     values: list[bytes | None] = []
     while read_range.pending or not read_range.is_complete(consumer.fetcher):
-        read_range.look_up(consumer.fetcher, consumer.network.now_ms(), consumer.network.notice)
+        read_range.look_up(consumer.fetcher, consumer.network.now_ms(), consumer.network.notice, repairs=None)
         for chunk in consumer.fetcher.poll_chunks(10)[0]:
             if read_range.limit(chunk):
                 values += [record.value for record in chunk.records()]
