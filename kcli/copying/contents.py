@@ -6,7 +6,7 @@ from contextlib import suppress
 from kcli.client.consumer.fetched_chunks import FetchedChunk
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.copying import schema_ids
-from kcli.records.plan.record_filter import RecordFilter
+from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
 from kcli_protocol.records.fast_reader import FastRecord, as_record
 
 
@@ -18,6 +18,21 @@ def candidates(chunk: FetchedChunk, record_filter: RecordFilter) -> Iterator[Fas
     for batch in chunk.batches():
         with suppress(Corrupt):
             yield from record_filter.candidates_of_batch(batch)
+
+
+def selectable(chunk: FetchedChunk, record_filter: RecordFilter) -> list[FastRecord]:
+    """Return the records that the filter selects, or may select once the registry responds."""
+    records = candidates(chunk, record_filter)
+    if record_filter.selects_all:
+        return list(records)
+    return [record for record in records if _may_select(record_filter, chunk.topic, record)]
+
+
+def _may_select(record_filter: RecordFilter, topic: str, record: FastRecord) -> bool:
+    try:
+        return record_filter.selects(record, topic)
+    except UndecidedRecord:
+        return True
 
 
 def comparable(record: FastRecord, *, changes_ids: bool) -> FastRecord:

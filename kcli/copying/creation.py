@@ -5,11 +5,10 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from kcli.client.model import ConfigChange, ConfigResource, CreatedTopic, NewTopic
-from kcli.command_line import suggestions
-from kcli.command_line.advice_lines import advice_line
 from kcli.copying import inherited_retention, plan, render
 from kcli.copying.clusters import CopyClusters
 from kcli.copying.request import CopyRequest
+from kcli.copying.topics import configs_command
 from kcli.errors import BrokerError, Failure
 from kcli.reassignments.topic_creation import create_topics, find_rules
 from kcli.records.ranges.source import UnknownTopic
@@ -117,17 +116,16 @@ class TargetCreator:
         for source, target in self._request.names.items():
             source_configs = self._clusters.sources.configs.get(source, ())
             configs = plan.timestamp_configs(source_configs, self._clusters.target_configs[target])
+            command = configs_command(self._request.target, target, configs)
             if configs and target in created:
                 try:
                     self._set_configs(target, configs)
                     warn(render.timestamps_restored(source, target, configs))
                 except Failure as failure:
                     reason = f"{failure.message.rstrip('.')}."
-                    errors[target] = render.timestamps_not_restored(
-                        source, target, reason, self._command(target, configs)
-                    )
+                    errors[target] = render.timestamps_not_restored(source, target, reason, command)
             elif configs.get(plan.TIMESTAMP_TYPE) == plan.APPEND_TIME:
-                warn(render.timestamps_not_restored(source, target, render.NOT_CREATED, self._command(target, configs)))
+                warn(render.timestamps_not_restored(source, target, render.NOT_CREATED, command))
         return errors
 
     def _set_configs(self, topic: str, configs: Mapping[str, str]) -> None:
@@ -136,9 +134,3 @@ class TargetCreator:
         with self._request.target.named_in_failures():
             if error := self._admin.incremental_alter_configs({resource: changes})[resource]:
                 raise error
-
-    def _command(self, topic: str, configs: Mapping[str, str]) -> str:
-        """Return the command with which the user can set these configs."""
-        cluster = suggestions.without_implied(suggestions.printable_options(self._request.target.options))
-        pairs = ",".join(map("=".join, configs.items()))
-        return advice_line(("configs", "alter", topic, "--add-config", pairs), cluster)

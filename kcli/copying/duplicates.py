@@ -20,7 +20,7 @@ from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import contents, render
 from kcli.copying.topics import first_offsets_since
 from kcli.errors import BrokerError
-from kcli.records.plan.record_filter import RecordFilter, UndecidedRecord
+from kcli.records.plan.record_filter import RecordFilter
 from kcli.records.ranges.offset_range import OffsetRange
 from kcli.records.ranges.progress import ReadProgressBar
 from kcli.records.ranges.source import RangeSource
@@ -198,20 +198,11 @@ class DuplicateSearch(NamedTuple):
             yield from reader.poll_chunks()
 
     def _compare(self, chunk: FetchedChunk, target: _TargetReader, index: TargetIndex) -> None:
-        originals = list(contents.candidates(chunk, self.filter))
-        if not self.filter.selects_all:
-            originals = [record for record in originals if self._may_select(chunk.topic, record)]
-        if originals:
+        if originals := contents.selectable(chunk, self.filter):
             # With LogAppendTime, a record that was copied back is newer than its original in the target.
             may_be_older = self.has_moved_groups and chunk.has_append_time
             target.read_back_to(-1 if may_be_older else min(record.timestamp for record in originals))
             index.compare(originals)
-
-    def _may_select(self, topic: str, record: FastRecord) -> bool:
-        try:
-            return self.filter.selects(record, topic)
-        except UndecidedRecord:  # the filter may select it once the registry responds
-            return True
 
 
 class _TargetReader:

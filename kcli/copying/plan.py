@@ -191,6 +191,14 @@ def timestamp_configs(source: Sequence[ConfigEntry], target: Mapping[str, str | 
     return {name: value for name, value in values.items() if target.get(name, value) != value}
 
 
+def age_limits(configs: Mapping[str, str | None]) -> dict[str, int]:
+    """Return the configs by which a topic rejects old records, in milliseconds. The first one is in effect."""
+    if configs.get(TIMESTAMP_TYPE) == APPEND_TIME:
+        return {}
+    limits = {name: configs.get(name) or NO_LIMIT for name in (BEFORE_MAX, DIFFERENCE_MAX)}
+    return {name: int(limit) for name, limit in limits.items() if limit != NO_LIMIT}
+
+
 def max_batch_bytes(configs: Mapping[str, str | None]) -> int | None:
     text = configs.get("max.message.bytes")
     return int(text) if text else None

@@ -264,6 +264,17 @@ def expired(route: Route, offsets: int, retention_ms: int) -> str:
     )
 
 
+def too_old(route: Route, config: str, limit_ms: int) -> str:
+    return (
+        f"{route.target} would reject records of {route.source}: they are older than its {config} "
+        f"({format_duration(limit_ms / 1000)})."
+    )
+
+
+def lift_age_limit(lift: str, restore: str) -> str:
+    return f"Lift that limit, repeat the copy, and then restore the limit:\n  {lift}\n  {restore}"
+
+
 def overfilled(route: Route, retention_bytes: int) -> str:
     return (
         f"{route.target} will delete the oldest records of {route.source}: the copy exceeds its retention.bytes "

@@ -138,7 +138,10 @@ def is_ahead(group: str, passed: Sequence[OffsetRange]) -> str:
 
 
 def stays_ahead(group: str, partitions: Sequence[TopicPartition]) -> str:
-    return f"Group {group} has read on since it was moved, and keeps its offsets in {few_of([*map(str, partitions)])}."
+    return (
+        f"Group {group} was moved before, and is further in {few_of([*map(str, partitions)])} than in the source. "
+        "It keeps those offsets. To move it back, delete its offsets in the target, and repeat the command."
+    )
 
 
 def skips(group: str, offsets: Mapping[TopicPartition, int]) -> str:

@@ -13,6 +13,7 @@ from kcli.copying import journal, plan, related_copies, render
 from kcli.copying.clusters import CopyClusters
 from kcli.copying.duplicates import DuplicateSearch, Findings
 from kcli.copying.journal import CopyState
+from kcli.copying.old_records import reject_old_records
 from kcli.copying.render import CopyPlan
 from kcli.copying.request import CopyRequest
 from kcli.copying.tombstones import expired_tombstones
@@ -69,6 +70,8 @@ class Risks:
         target = self._clusters.target
         # Only the real run asks before it reads that much.
         may_read = not request.dry_run or copy_plan.estimate.bytes <= LARGE_BYTES
+        if may_read or request.filter.selects_all:  # without a filter, the first old record decides
+            reject_old_records(request, self._clusters, copy_plan)
         with request.target.named_in_failures():
             logs = target.resolve(target.partitions(self._clusters.targets.topics))
         self.target_ends = {log.topic_partition: log.end for log in logs}

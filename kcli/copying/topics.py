@@ -7,6 +7,8 @@ from typing import NamedTuple
 from kcli.client.admin import Admin
 from kcli.client.consumer.truncation import LogTruncated, OlderLeader
 from kcli.client.model import ConfigEntry, ConfigResource, Topic, TopicPartition
+from kcli.command_line import suggestions
+from kcli.command_line.advice_lines import advice_line
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import inherited_retention, plan, render
 from kcli.copying.journal import CopyState
@@ -99,10 +101,17 @@ def readable_last_keys(cluster: RangeSource, topic: str, rate: int | None) -> ke
         return {}
 
 
-def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> int:
-    """Return an upper bound on the number of records in `ranges` before the first record at or after `time_ms`."""
+def configs_command(cluster: NamedCluster, topic: str, configs: Mapping[str, object]) -> str:
+    """Return the command with which the user can set these configs."""
+    options = suggestions.without_implied(suggestions.printable_options(cluster.options))
+    pairs = ",".join(f"{name}={value}" for name, value in configs.items())
+    return advice_line(("configs", "alter", topic, "--add-config", pairs), options)
+
+
+def older_parts(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> list[OffsetRange]:
+    """Return the parts of `ranges` before the first record at or after `time_ms`."""
     newer = first_offsets_since(source, dict.fromkeys(ranges, time_ms))
-    older = [
+    return [
         part._replace(
             end=part.end
             if newer[part.topic_partition] < 0
@@ -111,6 +120,11 @@ def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int
         for part in ranges
         if part.topic_partition in newer
     ]
+
+
+def count_older(source: RangeSource, ranges: Sequence[OffsetRange], time_ms: int) -> int:
+    """Return an upper bound on the number of records in `ranges` before the first record at or after `time_ms`."""
+    older = older_parts(source, ranges, time_ms)
     # A range may begin with offsets that retention or compaction has emptied.
     reader = source.read(source.existing_parts(older))
     count = 0

@@ -10,6 +10,7 @@ from pathlib import Path
 import confluent_kafka
 import pytest
 
+from kcli.clock import wall_clock_ms
 from kcli.testing import Cluster
 from kcli_protocol.messages.describe_configs import DescribeConfigsResponse, DescribeConfigsResult
 from kcli_protocol.records.batch import GZIP, HEADER_SIZE, Record, header
@@ -145,11 +146,14 @@ def test_a_moved_group_does_not_go_backwards(user) -> None:
     assert "was moved by an earlier run, and keeps its offsets" in user.kcli(f"copy {line} --yes")[0]
     user.commit(source, source, 8)
     data = user.copy(line)
-    assert "has read on since it was moved" in data["warnings"][0]
+    assert f"is further in {target}-0 than in the source" in data["warnings"][0]
     (group,) = data["groups"]
     (row,) = group["partitions"]
     assert (group["movedEarlier"], row["targetOffset"], row["backlog"]) == (True, 15, 5)
     assert user.committed(source, target) == [15]
+    user.kcli(f"groups delete-offsets {source} --topic {target} --yes")
+    user.copy(line)
+    assert user.committed(source, target) == [8]
 
 
 @pytest.mark.long
@@ -185,6 +189,25 @@ def test_a_created_target_gets_the_timestamp_configs_of_its_source_when_the_grou
     user.commit(source, source, 5)
     user.copy(f"{line} --groups {source}")
     assert "message.timestamp.type=LogAppendTime" in user.kcli(f"configs --describe --topic new-{source}")[0]
+
+
+@pytest.mark.long
+def test_a_run_after_the_move_skips_no_record_that_is_too_old_for_the_restored_limit(user) -> None:
+    source = user.topic()
+    target = f"new-{source}"
+    produce(user.bootstrap, source, [b"first", b"second"], timestamp=wall_clock_ms() - 2 * HOUR_MS)
+    user.kcli(f"configs alter {source} --add-config message.timestamp.before.max.ms={HOUR_MS}")
+    line = f"{source} --to-topic {target} --create"
+    user.commit(source, source, 1)
+    user.copy(f"{line} --groups {source}")
+    produce(user.bootstrap, source, [b"third"])
+    assert user.copy(line)["result"]["records"] == 1, "only the records of this run count"
+    assert user.copy(f"{line} --grep third --allow-duplicates")["result"]["records"] == 1
+    problem, _, lift, restore = user.refusal(f"{line} --restart --yes").splitlines()
+    assert problem.startswith(f"{target} would reject records of {source}: they are older than its message.timestamp")
+    assert f"configs alter {target} --add-config message.timestamp.before.max.ms={HOUR_MS}" in restore
+    user.kcli(" ".join(lift.split()[1:6]))
+    assert user.copy(f"{line} --restart")["result"]["records"] == 3
 
 
 @pytest.mark.long

@@ -392,3 +392,16 @@ def test_a_batch_whose_timestamp_overflows_is_listed_as_corrupt() -> None:
     data[27:35] = ((1 << 63) - 1).to_bytes(8)  # the base timestamp
     result = pack([fetched(bytes(data))], SAME, RecordFilter())
     assert (result.batches, [left.offsets for left in result.unreadable]) == ({}, [("a", 0, 0, 2)])
+
+
+@pytest.mark.parametrize(
+    ("configs", "limits"),
+    [
+        ({}, []),
+        ({plan.BEFORE_MAX: plan.NO_LIMIT, plan.DIFFERENCE_MAX: "5"}, [(plan.DIFFERENCE_MAX, 5)]),
+        ({plan.DIFFERENCE_MAX: "5", plan.BEFORE_MAX: "7"}, [(plan.BEFORE_MAX, 7), (plan.DIFFERENCE_MAX, 5)]),
+        ({plan.BEFORE_MAX: "7", plan.TIMESTAMP_TYPE: plan.APPEND_TIME}, []),
+    ],
+)
+def test_the_configs_that_limit_the_age_of_records(configs, limits) -> None:
+    assert [*plan.age_limits(configs).items()] == limits
