@@ -35,7 +35,10 @@ def show_table(
         failed: Failed = {}
         groups = {group.id: group for group in list_groups(failed)}
         match, advice = select_listed(names, [*groups], matches_loosely=view.matches_loosely)
-        rows = view.select(_read_rows(admin, view, [groups[name] for name in match.names], failed))
+        all_rows = _read_rows(admin, view, [groups[name] for name in match.names], failed)
+        if any(row.positions and row.positions.may_have_hidden_offsets for row in all_rows):
+            advice = "\n".join(filter(None, (advice, render.HIDDEN_OFFSETS)))
+        rows = view.select(all_rows)
         result = plain_report(rows, failed)._replace(failures=item_errors.error_lines(failed), advice=advice)
         if not view.is_table:
             return result
@@ -70,9 +73,7 @@ def _read_rows(
     wait_for_members = start(render.MEMBERS, lambda admin, errors: positions.read_members(admin, groups, errors))
     offsets = start(render.OFFSETS, lambda admin, errors: positions.read_offsets(admin, groups, errors))()
     members = wait_for_members()
-    partitions = start(
-        render.LOGS, lambda admin, errors: positions.read_partition_rows(admin, members, offsets, errors)
-    )()
+    by_group = start(render.LOGS, lambda admin, errors: positions.read_positions(admin, members, offsets, errors))()
     return [
         GroupRow(
             group,
@@ -80,7 +81,7 @@ def _read_rows(
             topics=topics_of(members[group.id], offsets[group.id])
             if group.id in members and group.id in offsets
             else None,
-            partitions=partitions.get(group.id),
+            positions=by_group.get(group.id),
         )
         for group in groups
     ]

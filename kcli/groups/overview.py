@@ -8,7 +8,7 @@ from kcli.client.model import item_errors
 from kcli.client.model.groups import Group, GroupListing
 from kcli.groups import lookup, positions
 from kcli.groups.options import DescribeRequest
-from kcli.groups.plan.positions import PartitionRow
+from kcli.groups.plan.positions import GroupPositions
 from kcli.groups.render import overview as render
 from kcli.groups.render.group_list import NO_GROUPS
 from kcli.groups.render.overview import GroupOverview
@@ -43,14 +43,14 @@ def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.F
     failed  the errors collected so far
     """
     groups = lookup.require_any(admin, positions.describe_groups(admin, types), failed)
-    rows = {}
+    by_group = {}
     if view == OFFSETS:
-        rows = _partition_rows(admin, groups, failed)
+        by_group = _read_positions(admin, groups, failed)
     elif view == MEMBERS and is_on_terminal():
         admin.lend_connections()
-        known = Reads(admin).start(lambda admin: _partition_rows(admin, groups, {}))()
-        rows = {} if isinstance(known, Unknown) else known
-    overviews = [GroupOverview(group, rows.get(name)) for name, group in groups.items() if name not in failed]
+        known = Reads(admin).start(lambda admin: _read_positions(admin, groups, {}))()
+        by_group = {} if isinstance(known, Unknown) else known
+    overviews = [GroupOverview(group, by_group.get(name)) for name, group in groups.items() if name not in failed]
     text = render.descriptions(overviews, with_assignments=view == MEMBERS) if overviews or failed else NO_GROUPS
     data = {"groups": [*map(render.overview_data, overviews)], "failed": item_errors.errors_data(failed)}
     # As in Kafka's tool, a partition without a leader is not a failure. Its row says "no leader".
@@ -58,10 +58,10 @@ def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.F
     return Report(text, data, item_errors.error_lines(failures), alarms=render.ALARMS)
 
 
-def _partition_rows(admin: Admin, groups: Mapping[str, Group], failed: lookup.Failed) -> dict[str, list[PartitionRow]]:
+def _read_positions(admin: Admin, groups: Mapping[str, Group], failed: lookup.Failed) -> dict[str, GroupPositions]:
     members = {name: group.members for name, group in groups.items()}
     offsets = positions.read_offsets(admin, groups.values(), failed)
-    return positions.read_partition_rows(admin, members, offsets, failed)
+    return positions.read_positions(admin, members, offsets, failed)
 
 
 def types_of_groups(listed: Sequence[GroupListing], names: Sequence[str]) -> dict[str, str]:

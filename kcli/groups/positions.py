@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Mapping
 from itertools import product
 
 from kcli.client.admin import Admin
-from kcli.client.model import TopicPartition
+from kcli.client.model import ANY_TOPIC, TopicPartition
 from kcli.client.model.groups import (
     CLASSIC_TYPE,
     EMPTY,
@@ -24,8 +24,8 @@ from kcli.errors import BrokerError
 from kcli.groups.lookup import Failed, successful_results
 from kcli.groups.lost_records import first_lost_offsets
 from kcli.groups.plan import positions as plan
-from kcli.groups.plan.groups import assigned_partitions, by_topic, left_out_partitions
-from kcli.groups.plan.positions import GroupOffsets, PartitionRow
+from kcli.groups.plan.groups import assigned_partitions, by_topic, left_out_partitions, may_have_hidden_offsets
+from kcli.groups.plan.positions import GroupOffsets, GroupPositions
 from kcli_protocol.errors import ErrorCode
 from kcli_protocol.special_timestamps import EARLIEST, LATEST
 
@@ -68,19 +68,25 @@ def read_offsets(admin: Admin, groups: Collection[Group | GroupListing], failed:
     return offsets
 
 
-def read_partition_rows(
+def read_positions(
     admin: Admin, members: Members, offsets: Mapping[str, GroupOffsets], failed: Failed
-) -> dict[str, list[PartitionRow]]:
+) -> dict[str, GroupPositions]:
     """Return the position in each partition, for the groups whose members and offsets are both known."""
     names = [name for name in offsets if name in members]
     partitions = set[TopicPartition]()
     for name in names:
         partitions.update(assigned_partitions(members[name]), offsets[name])
-    existing = by_topic(admin.list_partitions(by_topic(partitions)) if partitions else ())
+    denied = set[str]()
+    existing = by_topic(admin.list_partitions([*by_topic(partitions), ANY_TOPIC], denied) if names else ())
     for name in names:
         partitions.update(left_out_partitions(members[name], offsets[name], existing))
     logs = read_logs(admin, partitions, offsets.values(), failed)._replace(partitions=existing)
-    return {name: plan.partition_rows(members[name], offsets[name], logs) for name in names}
+    return {
+        name: GroupPositions(
+            plan.partition_rows(members[name], offsets[name], logs), may_have_hidden_offsets(members[name], denied)
+        )
+        for name in names
+    }
 
 
 def read_logs(

@@ -101,6 +101,7 @@ class Column[Row](NamedTuple):
     reads           the names of the optional reads that its values come from
     is_default      it is shown unless --columns selects others
     hides_if_empty  it is left out if no row has a value, unless the user has asked for it
+    empty_cell      the cell that counts as no value for that
     words           the cells of a numeric column that are words, which --where accepts with = and !=
     heading         another heading, which programs know
     """
@@ -113,6 +114,7 @@ class Column[Row](NamedTuple):
     reads: Collection[str] = ()
     is_default: bool = True
     hides_if_empty: bool = False
+    empty_cell: str = ""
     words: Collection[str] = ()
     heading: str | None = None
 

@@ -71,7 +71,7 @@ def draw[Row](columns: Sequence[Column[Row]], rows: Sequence[Row]) -> list[str]:
     table = []
     for column in columns:
         cells = [column.cell(row) if terminal is None else printable(column.cell(row)) for row in rows]
-        if any(cells) or not column.hides_if_empty:
+        if not column.hides_if_empty or any(cell != column.empty_cell for cell in cells):
             table.append(_Cells(column.heading or column.name.upper(), cells, column.priority, column.kind))
     if terminal is None:
         # As a row, the heading needs no tabulate, whose import would add a quarter to the CPU time of a script's call.

@@ -4,7 +4,7 @@ A misleading suggestion is worse than none.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import islice
 
 from kcli.errors import few_of
@@ -74,10 +74,18 @@ def did_you_mean(name: str, existing: Iterable[str]) -> str | None:
 def similar_topics(expression: str, existing: Iterable[str]) -> str | None:
     """Suggest similar topics for an expression that matches no topic name; None if there are none."""
     # What remains of `orders*` or `orders.*` is a part of a name.
-    similar = similar_names(re.sub(r"\.?[*+]|[$^]", "", expression), {*existing} - {expression})
+    return _suggestion("topics", similar_names(re.sub(r"\.?[*+]|[$^]", "", expression), {*existing} - {expression}))
+
+
+def similar_groups(name: str, existing: Iterable[str]) -> str | None:
+    """Suggest similar groups for a group that does not exist; None if there are none."""
+    return _suggestion("groups", similar_names(name, {*existing} - {name}))
+
+
+def _suggestion(plural: str, similar: Sequence[str]) -> str | None:
     if not similar:
         return None
-    return f"Similar topics: {few_of(similar)}" if similar[1:] else f"Did you mean {similar[0]}?"
+    return f"Similar {plural}: {few_of(similar)}" if similar[1:] else f"Did you mean {similar[0]}?"
 
 
 def is_text(name: str) -> bool:

@@ -100,3 +100,10 @@ def test_a_pipe_and_json_select_the_same_rows(kcli, line):
     assert {*kcli(line, *where, "--columns", column).splitlines()[1:]} == {last}
     assert len(kcli(line, *where, "--json")) < len(kcli(line, "--where", f"{column}=*", "--json"))
     assert last in kcli(line, *where)
+
+
+def test_a_slow_registry_delays_only_the_columns_that_were_asked_for(kcli, monkeypatch):
+    monkeypatch.setattr("kcli.commands.schemas.subject_list.PATIENCE_S", -1)
+    line = "schemas list audit-value --schema-registry REGISTRY"
+    assert kcli(line, columns=100).splitlines()[1].split() == ["audit-value", "?", "?", "?", "?"]
+    assert "?" not in kcli(line, "--columns", "+version", columns=100) + kcli(line)

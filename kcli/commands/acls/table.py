@@ -52,7 +52,7 @@ ACLS = Listing[AclRow](
         Column("type", lambda row: _word(row.pattern.kind), is_default=False),
         Column("name", lambda row: row.pattern.name, NAME, is_default=False),
         Column("pattern", lambda row: _word(row.pattern.match), is_default=False),
-        Column("host", lambda row: row.host, NAME, lambda row: "" if row.host == EVERY else None, hides_if_empty=True),
+        Column("host", lambda row: row.host, NAME, hides_if_empty=True, empty_cell=EVERY),
     ],
 )
 

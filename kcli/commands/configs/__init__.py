@@ -192,7 +192,7 @@ def check_options(parsed: GivenOptions) -> None:
     help="Show only this config, even if it is not overridden; repeatable.",
 )
 @click.option("--quotas", is_flag=True, help="List the quotas of all users, clients and IP addresses.")
-@click.option("--internal", is_flag=True, help="With --where, also select internal topics.")
+@click.option("--internal", is_flag=True, help="Also list internal topics on a terminal, and select them with --where.")
 @list_options("kcli.commands.configs.table:ENTITIES", configs="entity")
 @click.option(
     "--add-config",

@@ -33,12 +33,16 @@ def list_entities(admin: Admin, request: DescribeRequest, presentation: Presenta
         shown_configs = {*view.asked_columns} - {column.name for column in ENTITIES.columns}
         reader = ConfigsReader(shown_configs, with_synonyms=not (view.is_table and presentation.is_text))
         has_patterns = view.matches_loosely and len(entities.types) == 1 and any(map(may_be_pattern, entities.names))
+        # As in the list of topics. The selection of --where may feed a deletion.
+        hides_internal = not request.internal and bool(
+            listing.where or (presentation.is_terminal_view and not entities.names)
+        )
         if entities.has_quotas or request.quotas:
             result = _read_quotas(admin, request, has_patterns=has_patterns)
         elif entities.types:
-            result = _read_type(admin, request, reader, has_patterns=has_patterns)
+            result = _read_type(admin, request, reader, has_patterns=has_patterns, hides_internal=hides_internal)
         else:
-            result = _read_cluster(admin, request, reader, may_have_gaps=view.matches_loosely)
+            result = _read_cluster(admin, reader, may_have_gaps=view.matches_loosely, hides_internal=hides_internal)
         rows = view.select(row for row in result.rows if entities.names or _has_values(row, shown_configs))
         if not view.is_table:
             text = "".join(map(_kafka_text, rows))
@@ -51,7 +55,7 @@ def list_entities(admin: Admin, request: DescribeRequest, presentation: Presenta
     return show_list(admin, ENTITIES, listing, presentation, report, is_table=not entities.types)
 
 
-def _read_cluster(admin: Admin, request: DescribeRequest, reader: ConfigsReader, *, may_have_gaps: bool) -> ReadRows:
+def _read_cluster(admin: Admin, reader: ConfigsReader, *, may_have_gaps: bool, hides_internal: bool) -> ReadRows:
     """Read the entities of all types. With `may_have_gaps`, what is denied or slow is only noted."""
     further_reads: dict[str, Callable[[Admin], ReadRows]] = {
         "configs of brokers": reader.read_brokers,
@@ -62,7 +66,7 @@ def _read_cluster(admin: Admin, request: DescribeRequest, reader: ConfigsReader,
     }
     reads = Reads(admin)
     waits = {subject: reads.start(read, is_asked=not may_have_gaps) for subject, read in further_reads.items()}
-    topics = reader.read(admin, "topics", _topic_names(admin, request))
+    topics = reader.read(admin, "topics", _topic_names(admin, hides_internal))
     result = joined([topics, *_known(admin, {subject: wait() for subject, wait in waits.items()})])
     return result._replace(failures=(), notes=[*result.failures, *result.notes]) if may_have_gaps else result
 
@@ -80,13 +84,15 @@ def _known(admin: Admin, results: dict[str, ReadRows | Unknown]) -> list[ReadRow
     return [*known, ReadRows((), lines)]
 
 
-def _read_type(admin: Admin, request: DescribeRequest, reader: ConfigsReader, *, has_patterns: bool) -> ReadRows:
+def _read_type(
+    admin: Admin, request: DescribeRequest, reader: ConfigsReader, *, has_patterns: bool, hides_internal: bool
+) -> ReadRows:
     (kind,), names = request.entities
     if names and not has_patterns:
         return reader.read(admin, kind, names)
     if kind == "brokers" and not request.controllers:
         return reader.read_brokers(admin)
-    existing = _topic_names(admin, request) if kind == "topics" else all_names(admin, kind, request.controllers)
+    existing = _topic_names(admin, hides_internal) if kind == "topics" else all_names(admin, kind, request.controllers)
     if not names:
         return reader.read(admin, kind, existing)
     match = match_names(names, existing)
@@ -95,11 +101,9 @@ def _read_type(admin: Admin, request: DescribeRequest, reader: ConfigsReader, *,
     return result._replace(heading=match.heading(kind.capitalize()))
 
 
-def _topic_names(admin: Admin, request: DescribeRequest) -> list[str]:
-    """The selection of --where may feed a deletion, so it has internal topics only on request."""
-    has_internal = request.internal or not request.listing.where
+def _topic_names(admin: Admin, hides_internal: bool) -> list[str]:
     topics = admin.list_topics()
-    return [topic.name for topic in topics if has_internal or not is_internal(topic.name, flagged=topic.internal)]
+    return [topic.name for topic in topics if not (hides_internal and is_internal(topic.name, flagged=topic.internal))]
 
 
 def _read_quotas(admin: Admin, request: DescribeRequest, *, has_patterns: bool) -> ReadRows:
@@ -124,6 +128,8 @@ def _has_values(row: EntityRow, shown_configs: Collection[str]) -> bool:
 def _empty_text(request: DescribeRequest) -> str:
     if request.listing.where:
         return "Nothing meets the conditions.\n"
+    if request.entities.types == ("users",):
+        return "No quotas or SCRAM credentials are set.\n"
     if request.quotas or request.entities.has_quotas:
         return "No quotas are set.\n"
     return "No config overrides are visible to this user.\n"

@@ -1,18 +1,20 @@
 """The subjects of a registry as a list."""
 
+import math
+import time
 from collections.abc import Callable, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import NamedTuple
 
+from kcli.client.transport import parallel
 from kcli.command_line.list_options import ListOptions
 from kcli.commands.schemas import plan
 from kcli.commands.schemas.arguments import Readable
-from kcli.list_view import ListView, show_list
+from kcli.list_view import PATIENCE_S, ListView, show_list
 from kcli.presentation import Presentation
 from kcli.printing import print_message
 from kcli.records.registry import RegistryError, SchemaVersion
 from kcli.report import Report, printable
-from kcli.system.blocking_calls import result_of
 from kcli.text.columns import COUNT, ID, NAME, UNKNOWN, Column, Value
 from kcli.text.joining import join_lines
 from kcli.text.listing import Listing
@@ -26,13 +28,14 @@ LATEST, COMPATIBILITY = "latest version", "compatibility"
 
 
 class SubjectRow(NamedTuple):
-    """`latest` and `compatibility` are None if it is deleted, if they were not read, or if `failure` says why."""
+    """`latest` and `compatibility` are None if it is deleted, if they were not read, or if they are unknown."""
 
     subject: str
     is_deleted: bool = False
     latest: SchemaVersion | None = None
     compatibility: str | None = None
     failure: str | None = None
+    is_late: bool = False
 
     def data(self) -> dict[str, object]:
         return {
@@ -46,7 +49,7 @@ class SubjectRow(NamedTuple):
 
 
 def _figure(value: Callable[[SubjectRow], Value]) -> Callable[[SubjectRow], Value]:
-    return lambda row: UNKNOWN if row.failure else value(row)
+    return lambda row: UNKNOWN if row.failure or row.is_late else value(row)
 
 
 SUBJECTS = Listing[SubjectRow](
@@ -92,7 +95,9 @@ def list_subjects(
             for read in (LATEST, COMPATIBILITY)
             if view.is_asked(read) or (not names and (view.needs(read) or not presentation.is_text))
         ]
-        all_rows = _read_rows(registry, [SubjectRow(subject, subject not in active) for subject in subjects], reads)
+        is_optional = presentation.is_terminal and presentation.is_text and not any(map(view.is_asked, reads))
+        listed = [SubjectRow(subject, subject not in active) for subject in subjects]
+        all_rows = _read_rows(registry, listed, reads, PATIENCE_S if is_optional else math.inf)
         rows = view.select(all_rows)
         if names or not rows:
             text = join_lines(row.subject for row in rows)
@@ -100,7 +105,9 @@ def list_subjects(
             text = wrapped_text(heading) + join_lines(view.table(rows))
         problems = [f"{row.subject}: {row.failure}" for row in all_rows if row.failure]
         notes = [] if subjects else [f"{registry.url} has no subjects{f' that match {pattern}' if pattern else ''}."]
-        if presentation.is_terminal and presentation.is_text and not any(map(view.is_asked, reads)):
+        if any(row.is_late for row in all_rows):
+            notes.append("? is unknown. To wait for it: --columns +version")
+        if is_optional:
             notes += problems
             problems = []
         return Report(
@@ -111,15 +118,16 @@ def list_subjects(
     return show_list(None, SUBJECTS, listing, presentation._replace(is_short_form=True), report, is_table=True)
 
 
-def _read_rows(registry: Readable, rows: list[SubjectRow], reads: Sequence[str]) -> list[SubjectRow]:
+def _read_rows(registry: Readable, rows: list[SubjectRow], reads: Sequence[str], timeout_s: float) -> list[SubjectRow]:
     if not reads:
         return rows
-    if len(rows) > MANY_SUBJECTS:
+    if len(rows) > MANY_SUBJECTS and timeout_s == math.inf:
         print_message(f"Reading {len(rows)} subjects one by one. A PATTERN or --names is faster.")
+    deadline_s = time.monotonic() + timeout_s
 
     def completed(row: SubjectRow) -> SubjectRow:
-        if row.is_deleted:
-            return row
+        if time.monotonic() > deadline_s:
+            return row._replace(is_late=True)
         try:
             return row._replace(
                 latest=registry.version(row.subject) if LATEST in reads else None,
@@ -128,8 +136,7 @@ def _read_rows(registry: Readable, rows: list[SubjectRow], reads: Sequence[str])
         except RegistryError as error:
             return row._replace(failure=error.message)
 
-    pool = ThreadPoolExecutor(REQUESTS_AT_ONCE)
-    try:
-        return [result_of(future) for future in [pool.submit(completed, row) for row in rows]]
-    finally:
-        pool.shutdown(wait=False, cancel_futures=True)
+    calls = {row.subject: partial(completed, row) for row in rows if not row.is_deleted}
+    running = parallel.start_all(calls, REQUESTS_AT_ONCE)
+    read = running.results(timeout_s) if running else {subject: call() for subject, call in calls.items()}
+    return [read.get(row.subject) or row._replace(is_late=not row.is_deleted) for row in rows]

@@ -1,12 +1,11 @@
 """A group in a list, with the figures that have been read for it."""
 
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from kcli.client.model.groups import GroupListing
 
 if TYPE_CHECKING:  # a plain list reads no positions
-    from kcli.groups.plan.positions import PartitionRow
+    from kcli.groups.plan.positions import GroupPositions
 
 
 class GroupRow(NamedTuple):
@@ -15,7 +14,7 @@ class GroupRow(NamedTuple):
     listed: GroupListing
     member_count: int | None = None
     topics: tuple[str, ...] | None = None
-    partitions: Sequence[PartitionRow] | None = None
+    positions: GroupPositions | None = None
 
 
 def figures_data(row: GroupRow) -> dict[str, object]:
@@ -25,8 +24,8 @@ def figures_data(row: GroupRow) -> dict[str, object]:
         data["memberCount"] = row.member_count
     if row.topics is not None:
         data["topics"] = list(row.topics)
-    if row.partitions is not None:
+    if row.positions is not None:
         from kcli.groups.plan.positions import total_lag
 
-        data["lag"], data["lagIsAll"] = total_lag(row.partitions)
+        data["lag"], data["lagIsAll"] = total_lag(*row.positions)
     return data

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 
-from kcli.client.model import Topic, TopicPartition
+from kcli.client.model import ANY_TOPIC, Topic, TopicPartition
 from kcli.client.model.groups import (
     CLASSIC_TYPE,
     CONSUMER_PROTOCOL,
@@ -138,6 +138,15 @@ def known_partitions(group: Group, committed: Mapping[TopicPartition, CommittedO
 
 def assigned_partitions(members: Iterable[GroupMember]) -> set[TopicPartition]:
     return {partition for member in members for partition in member.assignment}
+
+
+def may_have_hidden_offsets(members: Iterable[GroupMember], denied: Collection[str]) -> bool:
+    """Whether a group may consume a topic that this user may not describe. Brokers omit its offsets there.
+
+    denied  the topics that brokers have denied, among ANY_TOPIC and those of the members
+    """
+    assigned = assigned_partitions(members)
+    return any(partition.topic in denied for partition in assigned) if assigned else ANY_TOPIC in denied
 
 
 def left_out_partitions(

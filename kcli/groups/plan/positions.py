@@ -46,6 +46,13 @@ class PartitionRow(NamedTuple):
     missed: int
 
 
+class GroupPositions(NamedTuple):
+    """`may_have_hidden_offsets` is whether the group may also consume topics that this user may not describe."""
+
+    rows: Sequence[PartitionRow]
+    may_have_hidden_offsets: bool = False
+
+
 class TotalLag(NamedTuple):
     """The sum of the known lags; None if none is known. Unless it is complete, the real lag can be larger."""
 
@@ -53,10 +60,10 @@ class TotalLag(NamedTuple):
     is_complete: bool
 
 
-def total_lag(rows: Sequence[PartitionRow]) -> TotalLag:
+def total_lag(rows: Sequence[PartitionRow], may_have_hidden_offsets: bool = False) -> TotalLag:
     lags = [lag for row in rows if (lag := _known_lag(row)) is not None]
     is_complete = len(lags) == len(rows) and all(row.first_lost_offset is None for row in rows)
-    return TotalLag(sum(lags) if lags else None, is_complete)
+    return TotalLag(sum(lags) if lags else None, is_complete and not may_have_hidden_offsets)
 
 
 def _known_lag(row: PartitionRow) -> int | None:

@@ -14,6 +14,7 @@ from kcli.text.tables import is_on_terminal
 
 NO_GROUPS = "No groups are visible to this user.\n"
 NO_MATCH = "No visible group matches these options.\n"
+HIDDEN_OFFSETS = "This user may not describe all topics, and the lag omits those that are hidden."
 # The reads of the columns.
 MEMBERS = "members"
 OFFSETS = "offsets"
@@ -21,13 +22,13 @@ LOGS = "logs"
 MAX_TOPICS = 3  # in a cell on a terminal
 
 
-def lag_value(partitions: Sequence[PartitionRow] | None) -> Value:
+def lag_value(partitions: Sequence[PartitionRow] | None, may_have_hidden_offsets: bool = False) -> Value:
     """The lag in these partitions as the value of a column. It does not apply if there are none."""
     if partitions is None:
         return UNKNOWN
-    lag, is_complete = total_lag(partitions)
+    lag, is_complete = total_lag(partitions, may_have_hidden_offsets)
     if lag is None:
-        return UNKNOWN if partitions else None
+        return None if is_complete else UNKNOWN
     return lag if is_complete else at_least(lag)
 
 
@@ -64,7 +65,12 @@ GROUPS = Listing[GroupRow](
             priority=4,
             reads=[MEMBERS],
         ),
-        Column("lag", lambda row: lag_value(row.partitions), COUNT, reads=[MEMBERS, OFFSETS, LOGS]),
+        Column(
+            "lag",
+            lambda row: lag_value(*row.positions) if row.positions else UNKNOWN,
+            COUNT,
+            reads=[MEMBERS, OFFSETS, LOGS],
+        ),
         Column(
             "topics",
             lambda row: UNKNOWN if row.topics is None else row.topics,

@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from kcli.client.model import TopicPartition
 from kcli.client.model.groups import SHARE_TYPE, Group, GroupMember
-from kcli.groups.plan.positions import PartitionRow, total_lag
+from kcli.groups.plan.positions import GroupPositions, PartitionRow, total_lag
 from kcli.groups.render.group_list import lag_value
 from kcli.report import printable
 from kcli.text.columns import COUNT, ID, NAME, NAMES, Column
@@ -22,10 +22,10 @@ ALARMS = (NO_LEADER, UNASSIGNED, BEYOND_END, DIVERGED, DELETED)
 
 
 class GroupOverview(NamedTuple):
-    """A group with its positions in partitions. `partitions` is None if offsets were not read."""
+    """A group with its positions in partitions. `positions` is None if offsets were not read."""
 
     group: Group
-    partitions: Sequence[PartitionRow] | None
+    positions: GroupPositions | None
 
 
 class MemberRow(NamedTuple):
@@ -44,8 +44,9 @@ MEMBER_ID = Column[MemberRow]("member-id", lambda row: row.member.id, NAME, prio
 def descriptions(overviews: Iterable[GroupOverview], *, with_assignments: bool) -> str:
     """Describe groups. `with_assignments` shows the partitions of each member, instead of a row for each partition."""
     sections = []
-    for group, partitions in overviews:
-        sections.append(_summary(group, partitions))
+    for group, positions in overviews:
+        partitions = positions.rows if positions else None
+        sections.append(_summary(group, positions or GroupPositions(())))
         if with_assignments:
             sections += [_assignment_table(group, partitions)] if group.members else []
             continue
@@ -61,7 +62,7 @@ def descriptions(overviews: Iterable[GroupOverview], *, with_assignments: bool) 
 
 def overview_data(overview: GroupOverview) -> dict[str, object]:
     """Return a group's overview for --output json, as defined by schemas/output/groups.schema.json."""
-    group, partitions = overview
+    group, positions = overview
     data: dict[str, object] = {
         "group": group.id,
         "type": group.type,
@@ -78,7 +79,7 @@ def overview_data(overview: GroupOverview) -> dict[str, object]:
             for member in group.members
         ],
     }
-    if partitions is not None:
+    if positions:
         data["offsets"] = [
             {
                 "topic": row.topic_partition.topic,
@@ -89,18 +90,17 @@ def overview_data(overview: GroupOverview) -> dict[str, object]:
                 **({} if row.first_lost_offset is None else {"firstLostOffset": row.first_lost_offset}),
                 **({"missed": row.missed} if row.missed else {}),
             }
-            for row in partitions
+            for row in positions.rows
         ]
     return data
 
 
-def _summary(group: Group, partitions: Sequence[PartitionRow] | None) -> list[str]:
+def _summary(group: Group, positions: GroupPositions) -> list[str]:
     facts = [group.state, count_of(len(group.members), "member") if group.members else "no members"]
-    rows = partitions or ()
-    lag, is_complete = total_lag(rows)
+    lag, is_complete = total_lag(*positions)
     if lag is not None:
         facts.append(f"lag {lag}" if is_complete else f"lag at least {lag}")
-    if missed := sum(row.missed for row in rows):
+    if missed := sum(row.missed for row in positions.rows):
         facts.append(f"of which {missed} {DELETED}")
     details = [f"Type {group.type}", f"coordinator {group.coordinator.id}"]
     details += [f"assignor {group.assignor}"] if group.assignor else []

@@ -197,7 +197,7 @@ def test_a_limited_cancellation_does_not_become_one_of_all_reassignments_by_chan
     ],
 )
 def test_a_hint_repeats_the_cluster_options_that_follow_the_mistake(typed, repeated):
-    assert advice(f"groups --topic orders {typed}").endswith(f": kcli lag -t TOPIC {repeated}".rstrip())
+    assert advice(f"topics --empty {typed}").endswith(f": kcli topics list --where records=0 {repeated}".rstrip())
 
 
 @pytest.mark.parametrize("line", ["--context c reassign verify", "--context c -Q"])

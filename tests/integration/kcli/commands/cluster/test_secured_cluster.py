@@ -1,5 +1,6 @@
 """kcli cluster up --secure: authentication, ACLs and users."""
 
+import json
 import stat
 from collections.abc import Iterator
 from pathlib import Path
@@ -7,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from kcli import cli
+from kcli.groups.render.group_list import HIDDEN_OFFSETS
 from tests.support.servers.broker import kcli
 
 ACL = ["--allow-principal", "User:user", "--operation", "All", "--topic", "*", "--group", "*"]
@@ -84,6 +86,31 @@ def test_several_topics_of_which_a_user_may_use_only_one(directory: Path, capsys
     assert (code, output.splitlines()[-1]) == (1, "It failed only for seen.")
     code, output = as_user("eve", "configs --alter own seen segment.ms=1d")
     assert (code, output.splitlines()[-1]) == (1, "It was rejected for topic seen, so no topic was changed.")
+
+
+def test_where_selects_no_group_by_a_lag_that_may_omit_hidden_topics(directory: Path, capsys) -> None:
+    assert cli.run(["cluster", "status", "--json", "--dir", str(directory)]) == 0
+    bootstrap = json.loads(capsys.readouterr().out)["bootstrapServers"]
+
+    def as_user(user: str, line: str) -> tuple[int, str, str]:
+        capsys.readouterr()
+        code = cli.run([*line.split(), "-b", bootstrap, "--command-config", str(directory / f"{user}.properties")])
+        return code, *capsys.readouterr()
+
+    assert cli.run(["cluster", "user", "ida", "--dir", str(directory)]) == 0
+    for line in (
+        "topics create public",
+        "acls --add --allow-principal User:ida --operation Describe --topic public --group export",
+        "consumer-groups --reset-offsets --group export --topic public --to-latest --execute",
+    ):
+        assert as_user("admin", line)[0] == 0
+    for line in ("groups list export --where lag=0 --columns group", "lag export --where lag=0 --columns group"):
+        assert as_user("admin", line) == (0, "GROUP\nexport\n", "")
+        code, out, err = as_user("ida", line)
+        assert (code, "export" in out, HIDDEN_OFFSETS in err) == (1, False, True)
+    assert as_user("ida", "lag -t public --where lag=0 --columns group") == (0, "GROUP\nexport\n", "")
+    assert "lag at least 0" in as_user("ida", "groups describe export")[1]
+    assert as_user("ida", "lag export --max-lag 5 --interval 0")[0] == 0
 
 
 def test_schema_registry_uses_the_clusters_passwords_and_acls(directory: Path, capsys) -> None:

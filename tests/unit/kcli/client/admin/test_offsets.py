@@ -152,6 +152,18 @@ def test_list_offsets_does_not_wait_when_all_replicas_are_offline() -> None:
     assert not time.slept
 
 
+def test_several_lookups_do_not_wait_when_all_replicas_are_offline() -> None:
+    time = Hasty()
+    lookups = [(TopicPartition("t", 1), -1), (TopicPartition("t", 1), -2)]
+    with ScriptedBroker({}) as leader:
+        known = led(leader, 1, -1)
+        partitions = known.topics[0].partitions
+        partitions[1].replica_nodes = partitions[1].offline_replicas = [7]
+        with ScriptedBroker({"Metadata": known}) as first, admin(first, time=time) as kafka:
+            assert codes_of(kafka.look_up_offsets(lookups)) == dict.fromkeys(lookups, 5)
+    assert not time.slept
+
+
 def test_a_silent_broker_holds_up_only_its_own_partitions() -> None:
     with (
         ScriptedBroker({"ListOffsets": offsets_response(partition_result(0, offset=5))}) as well,

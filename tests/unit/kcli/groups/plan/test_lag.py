@@ -2,7 +2,7 @@
 
 import pytest
 
-from kcli.client.model import Broker, TopicPartition
+from kcli.client.model import ANY_TOPIC, Broker, TopicPartition
 from kcli.client.model.groups import CommittedOffset, Group, GroupLag, GroupMember, PartitionLag
 from kcli.groups.plan import lag
 from kcli.groups.plan.lag import OffsetSnapshot
@@ -213,4 +213,22 @@ def test_the_delay_is_unknown_if_timestamps_are_wrong() -> None:
 def test_group_keeps_up_if_it_has_members_and_its_unread_records_are_recent(
     members: int, lag_ms: int, keeps_up: bool
 ) -> None:
-    assert GroupLag("g", "Stable", members, (PartitionLag("t", 0, 1, 9, 8, lag_ms),)).keeps_up == keeps_up
+    group_lag = GroupLag("g", "Stable", members, (PartitionLag("t", 0, 1, 9, 8, lag_ms),), 1.0, 1.0)
+    assert group_lag.keeps_up == keeps_up
+    assert not group_lag._replace(rate_out=None).keeps_up
+    assert not group_lag._replace(may_have_hidden_offsets=True).keeps_up
+
+
+@pytest.mark.parametrize(
+    ("assignment", "denied", "is_complete"),
+    [
+        ((), (), True),
+        ((), (ANY_TOPIC,), False),
+        ((ONE, TWO), (ANY_TOPIC,), True),
+        ((ONE, TWO, TopicPartition("hidden", 0)), (ANY_TOPIC, "hidden"), False),
+    ],
+)
+def test_lag_is_a_bound_if_the_group_may_consume_a_hidden_topic(assignment, denied, is_complete) -> None:
+    at = snapshot(0, (10, 10), g=(10, 10))._replace(denied=denied)
+    (group_lag,) = lag.group_lags({"g": group("g", *assignment)}, None, at, {}, T0)
+    assert (group_lag.lag, group_lag.is_complete) == (0, is_complete)
