@@ -16,7 +16,7 @@ PLACEHOLDERS = {"N": "3", "TIME": "latest"}
 # These commands change no cluster. `set-rf` shows a preview, and `consume` commits only with a group.
 READING = re.compile(
     r"(?!.* (--execute|--yes|--group|-g)\b)"
-    r"(consume|lag|get-offsets|groups describe|reassign (generate|list|set-rf)|.* --dry-run)\b"
+    r"(consume|lag|get-offsets|groups describe|topics list|reassign (generate|list|set-rf)|.* --dry-run)\b"
 )
 # The usage rules of these commands have advice of their own.
 BROKEN_RULES = (
