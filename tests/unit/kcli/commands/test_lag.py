@@ -43,7 +43,7 @@ def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> 
 
 def test_lag_command_fetches_no_records_if_no_group_has_lag(world: World, tmp_path: Path) -> None:
     run(["lag", "--interval", "0", "--topic", "none"], world, tmp_path)
-    assert world.requests == ["list_groups", "describe_groups", "list_group_offsets", "list_partitions"]
+    assert world.requests == ["list_groups", "describe_groups", "list_group_offsets"]
 
 
 def test_rates_are_computed_from_two_samples(world: World, tmp_path: Path) -> None:
