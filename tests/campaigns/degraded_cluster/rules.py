@@ -187,7 +187,9 @@ def _compare_documents(value, truth, *, hides, path=""):
 
 
 def _compare_element(element, true_elements, *, hides, path):
-    """Compare a list element with the most similar element of the super user's list."""
+    """Compare a list element with the most similar element of the super user's list; a group only with itself."""
+    if path == ".groups" and isinstance(element, dict):
+        true_elements = [truth for truth in true_elements if truth.get("group") == element.get("group")]
     comparisons = [_compare_documents(element, truth, hides=hides, path=path) for truth in true_elements]
     closest = min(comparisons, key=lambda result: tuple(map(len, result)), default=([f"{path} has {element}"], []))
     return ([], []) if closest[0] and NOTICE.search(str(element)) else closest
