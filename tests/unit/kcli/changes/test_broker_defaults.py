@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from kcli.changes.effects.plan import RETENTION, Defaults, TopicRetention, change_of_topic
 from kcli.copying import inherited_retention, topics
 from kcli.errors import BrokerError
 from kcli_protocol.errors import ErrorCode
@@ -116,6 +117,13 @@ def test_an_unreadable_broker_may_have_kept_all_records(script, declined, failur
     assert declined(f"configs alter {entity}")[1]
     monkeypatch.setenv("CI", "true")
     assert run(f"configs alter {entity}".split(), script.world, tmp_path)[2] == 0
+
+
+@pytest.mark.parametrize(("policy", "is_unknown"), [("delete", True), ("compact", False)])
+def test_an_unknown_limit_matters_only_to_a_topic_that_deletes(policy, is_unknown):
+    topic = TopicRetention(frozenset(RETENTION), {"cleanup.policy": "delete", "retention.ms": HOUR}, {})
+    change = change_of_topic(topic, {"cleanup.policy": policy, "retention.ms": None}, [Defaults({}, {})])
+    assert change.is_unknown == is_unknown
 
 
 def test_an_unreadable_broker_does_not_matter_to_a_longer_override(script, declined):

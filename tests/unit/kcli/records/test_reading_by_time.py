@@ -9,7 +9,7 @@ from kcli.client.model import TopicPartition
 from kcli.copying.range_limits import ended_at_markers
 from kcli.records.plan.record_filter import record_filter
 from kcli.records.ranges import late_records
-from kcli.records.ranges.look_ahead import LOOK_AHEAD_BYTES
+from kcli.records.ranges.look_ahead import LOOK_AHEAD_BYTES, records_of
 from kcli.records.ranges.matches import Matcher, NewestSearch
 from kcli.records.ranges.merge import Match
 from kcli.records.ranges.offset_range import Bounds, LateRecords, OffsetRange
@@ -167,6 +167,21 @@ def test_log_append_time_needs_no_look_ahead_if_the_log_also_ends_with_it(cluste
         look_ahead = source.look_ahead(source.cuts([T0], bounds, is_search=True), bounds)
         look_ahead.finish()
     assert (look_ahead.ranges(), look_ahead.unread_notes()) == ([OffsetRange("t", 0, 0, end)], [])
+
+
+@pytest.mark.parametrize("timestamp_type", [0, APPEND_TIME])
+def test_each_record_between_a_commit_marker_and_the_cut_is_delivered_once(cluster, timestamp_type):
+    log = log_of(1, "30")
+    for minute in (2, 3, 4, 30):
+        record = Record(0, minute * STEP_MS, None, MEGABYTE)
+        log.batches.append((log.end, build([record], base_offset=log.end, timestamp_type=timestamp_type)))
+        log.end += 1
+    cluster.set_log(T0, log)
+    bounds = Bounds(until_ms=10 * STEP_MS)
+    with opened(cluster) as source:
+        look_ahead = source.look_ahead(source.cuts([T0], bounds, is_search=True), bounds)
+        offsets = [record.offset for chunks in look_ahead.polls() for chunk in chunks for record in records_of(chunk)]
+    assert offsets == [2, 3, 4]
 
 
 @pytest.mark.parametrize("replayed", [1, 5])

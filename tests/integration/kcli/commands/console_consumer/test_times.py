@@ -135,3 +135,12 @@ def test_reading_to_the_end_needs_an_end(kcli):
     fill(kcli.cluster, (None, b""))
     _, err, code = kcli("consume t --since -1h --read-to-end")
     assert ("--read-to-end needs a range with an end" in err, code) == (True, 1)
+
+
+def test_reading_to_the_end_finds_a_record_beyond_the_look_ahead(kcli):
+    log = SegmentedLog()
+    for _ in range(25):
+        log.append([30 * STEP_MS], b"x" * 1_000_000)
+    log.append([3 * STEP_MS], b"late")
+    kcli.cluster.set_log(("t", 0), log)
+    assert [kcli(f"consume t {RANGE} --grep late {option}")[0] for option in ("", "--read-to-end")] == [b"", b"late\n"]

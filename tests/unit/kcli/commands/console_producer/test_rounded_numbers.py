@@ -384,6 +384,11 @@ def test_a_rounded_copy_in_a_new_typed_key_is_rejected(way):
     assert failure.message.startswith(f"Line 1: the key has {ROUNDED_ID}")
 
 
+def test_an_exact_copy_of_a_number_that_looks_rounded_needs_no_schema_file(tmp_path):
+    line = with_fields(Way("file", tmp_path).line(ORDER | {"id": ROUNDED_ID}), key=str(ROUNDED_ID))
+    assert produced_records([line], "")[0][0].key == b"%d" % ROUNDED_ID
+
+
 def test_a_key_that_looks_rounded_is_no_copy_of_another_number(way):
     line = with_fields(through_jq(way.line(ORDER)), key=str(ROUNDED_ID + 256_000))
     assert way.produced(line, RESTORE)[0] == way.data(ORDER)

@@ -207,3 +207,8 @@ def test_a_line_that_is_nested_too_deeply_is_invalid(template):
     assert JsonRecordParser().parse_together([line]) is None
     with pytest.raises(Failure, match="Line 7 is nested too deeply"):
         JsonRecordParser().parse(line, 7)
+
+
+def test_the_names_of_kcat_are_unknown_in_a_line_without_its_payload():
+    with pytest.raises(Failure, match="has the unknown field 'ts'"):
+        parse('{"offset": 1, "key": "ann", "ts": 5}')
