@@ -12,7 +12,8 @@ import pytest
 from kcli import list_view
 from kcli.client.admin import connect
 from kcli.client.connection import Connection, contexts, kubectl
-from kcli.client.connection.routes import Namespace
+from kcli.client.connection.routes import DIRECT, Namespace
+from kcli.client.transport import port_forwards, sockets
 from tests.support.servers import broker as brokers
 
 # Each port forward "listens" at the broker itself, which advertises the IP of the pod kafka-0.
@@ -159,9 +160,26 @@ def test_a_list_leaves_the_time_of_a_login_out_of_its_patience(monkeypatch):
     try:
         with connect(Connection((("bootstrap", 9092),), {"kcli.proxy": "kubernetes://dev/kafka"})) as admin:
             assert list_view.Reads(admin).start(slow_read)() == 42
+        assert sockets.login_time_s(DIRECT) == 0
     finally:
         Path("login").write_text("")
         login.join()
+
+
+@pytest.mark.parametrize(
+    ("error", "hung_s", "starts"), [(TimeoutError, 0, 2), (TimeoutError, 3600, 1), (ConnectionResetError, 0, 1)]
+)
+def test_only_a_long_silence_replaces_a_kubectl(error, hung_s, starts, monkeypatch):
+    monkeypatch.setattr(port_forwards, "HUNG_S", hung_s)
+    forward = port_forwards.forward_to(Namespace("dev", "kafka"), (f"{error.__name__}-{hung_s}", 9092))
+    for _ in range(2):  # the first failure precedes any kubectl
+        with pytest.raises(error), forward.replacing_if_silent():
+            raise error
+        forward.port()
+    assert Path("calls").read_text().count("port-forward") == starts
+    monkeypatch.setattr(port_forwards, "HUNG_S", 0)
+    with pytest.raises(TimeoutError), forward.replacing_if_silent():  # ends the last kubectl
+        raise TimeoutError
 
 
 def test_no_tunnel_leads_into_another_namespace():
@@ -185,6 +203,7 @@ def test_a_context_keeps_its_cluster_until_another_is_confirmed(broker):
     kcli("context set prod --writable")
     first, advice = kcli("topics create astray", 1)
     assert f"its id is {broker.cluster_id}, and was old" in first
+    assert "Check KUBECONFIG." in advice
     assert advice.endswith("kcli context set prod --proxy kubernetes://dev/kafka")
     assert "Check --proxy." in kcli("topics create astray --proxy kubernetes://staging/kafka", 1)[1]
     assert "add --yes" in kcli("context set prod -b other:9092", 1)[-1]

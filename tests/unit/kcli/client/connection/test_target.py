@@ -64,6 +64,12 @@ def test_bootstrap_env_var_ignores_the_current_contexts_credentials(home: Home) 
     assert home.where(context="prod") == ("prod:1", "prod")
 
 
+def test_the_command_config_env_var_is_the_default_of_the_option(home: Home) -> None:
+    home.variables(KCLI_BOOTSTRAP_SERVER="variable:1", KCLI_COMMAND_CONFIG=home.file("a", f"{CREDENTIALS}variable"))
+    assert home.where() == ("variable:1", "variable")
+    assert home.where(None, home.file("b", "client.id=b")) == ("variable:1", "nobody")
+
+
 def test_kcli_context_env_var_overrides_the_current_context(home: Home) -> None:
     home.variables(KCLI_CONTEXT="dev")
     assert home.where() == ("dev:1", "nobody")

@@ -14,6 +14,12 @@ def test_a_tunnel_is_suggested_only_if_no_advertised_address_has_worked(working,
     assert ("--connect-to" in advice, "Broker 2 may be down." in advice) == (suggests_tunnel, not suggests_tunnel)
 
 
+def test_a_tunnel_is_suggested_if_an_advertised_address_has_worked_only_through_one():
+    addresses = {1: ("kafka-1", 9092), 2: ("kafka-2", 9092)}
+    route = Route({"kcli.routes": "kafka-1:9092=localhost:19092"})
+    assert "--connect-to" in wrong_advertised_address(Unreachable("Refused"), 2, addresses, addresses[1], route).advice
+
+
 @pytest.mark.parametrize(
     ("failure", "brokers", "advice"),
     [
