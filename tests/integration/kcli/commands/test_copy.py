@@ -11,6 +11,7 @@ import confluent_kafka
 import pytest
 
 from kcli.clock import wall_clock_ms
+from kcli.copying import duplicates
 from kcli.testing import Cluster
 from kcli_protocol.messages.describe_configs import DescribeConfigsResponse, DescribeConfigsResult
 from kcli_protocol.records.batch import GZIP, HEADER_SIZE, Record, header
@@ -18,6 +19,7 @@ from kcli_protocol.records.build import assemble, build, recompress
 from tests.support.fake_brokers.log_broker import LogCluster
 from tests.support.project.copy_output import SCHEMA
 from tests.support.project.schemas import validate
+from tests.support.running import in_process
 from tests.support.running.terminal import IN_TERMINAL_SESSION, Terminal
 from tests.support.servers.broker import RunningKcli
 from tests.support.servers.nodes import SMALL_INTERNAL_TOPICS
@@ -382,3 +384,85 @@ def test_a_created_target_follows_the_placement_rules_of_its_context(user) -> No
     assert "Cannot follow the placement rules" in user.refusal(f"{source} --to-prefix ruled- --create --dry-run")
     user.copy(f"{source} --to-prefix free- --create")
     assert len(consume(user.bootstrap, f"free-{source}")) == len(VALUES)
+
+
+@pytest.mark.long
+def test_a_group_that_was_reset_in_the_target_is_moved_again(user) -> None:
+    source, target = user.topic(VALUES), user.topic()
+    line = f"{source} --to-topic {target} --groups {source}"
+    user.commit(source, source, 5)
+    user.copy(line)
+    user.commit(source, target, 2)
+    user.copy(f"{line} --yes")
+    assert user.committed(source, target) == [5]
+
+
+@pytest.mark.long
+def test_a_group_follows_to_more_partitions_if_all_partitions_of_the_source_are_named(user) -> None:
+    source, target = user.topic(VALUES), user.topic(partitions=2)
+    user.commit(source, source, 20)
+    user.copy(f"{source} --to-topic {target} --partition 0")
+    (path,) = user.home.rglob("copy/*.json")
+    assert [row[:3] for row in json.loads(path.read_text())["history"]["targets"]] == [[target, 0, 0], [target, 1, 0]]
+    user.copy(f"{source} --to-topic {target} --partition 0 --groups {source}")
+    assert user.committed(source, target, 2) == [20, 0]
+
+
+@pytest.mark.long
+def test_a_target_that_is_too_large_to_compare_needs_yes_only_without_a_journal(user, monkeypatch) -> None:
+    for name in ("PLAIN_LIMIT", "JOURNAL_LIMIT"):
+        monkeypatch.setattr(duplicates, name, duplicates.Limit(bytes=1 << 20, records=5))
+    monkeypatch.setenv("XDG_STATE_HOME", str(user.home))
+    source, target = user.topic(), user.topic()
+
+    def copy(*options: str) -> tuple[int, bool]:
+        words = ["copy", source, "--to-topic", target, "-b", user.bootstrap, *options]
+        result = in_process.kcli(words, b"", user.home)
+        return result.returncode, b"Duplicates cannot be ruled out" in result.stderr
+
+    def append() -> None:
+        produce(user.bootstrap, source, [b"original"], timestamp=wall_clock_ms() - HOUR_MS)
+
+    append()
+    produce(user.bootstrap, target, VALUES)
+    assert [copy(), copy("--yes")] == [(1, True), (0, True)]
+    append()
+    assert copy() == (0, False), "the records before the last copy are not compared again"
+    append()
+    produce(user.bootstrap, target, VALUES)
+    assert copy() == (0, True)
+
+
+@pytest.mark.long
+def test_a_range_that_has_ended_stays_so_when_the_record_at_its_end_is_deleted(user) -> None:
+    source, target, now_ms = user.topic(), user.topic(), wall_clock_ms()
+    for hours in (3, 1, 3):
+        produce(user.bootstrap, source, [b"%d" % hours], timestamp=now_ms - hours * HOUR_MS)
+    line = f"{source} --to-topic {target} --until {now_ms - 2 * HOUR_MS} --no-read-to-end"
+    assert user.copy(line)["result"]["records"] == 1
+    user.kcli(f"delete-records --topic {source} --before-offset 2 --yes")
+    assert user.copy(line)["result"]["records"] == 0
+
+
+@pytest.mark.long
+def test_a_person_can_decline_a_large_copy(user) -> None:
+    source, target = user.topic(VALUES), user.topic()
+    script = (
+        "import sys; from kcli.cli import run; from kcli.records.ranges import options; "
+        "options.LARGE_BYTES = 1; sys.exit(run(sys.argv[1:]))"
+    )
+    line = f"copy {source} --to-topic {target} -b {user.bootstrap}"
+    words = [*IN_TERMINAL_SESSION, sys.executable, "-c", script, *line.split()]
+    environment = {**os.environ, "XDG_STATE_HOME": str(user.home), "CI": ""}
+    with (
+        closing(Terminal()) as terminal,
+        open(terminal.theirs, "wb") as screen,
+        subprocess.Popen(words, stdin=screen, stdout=screen, stderr=screen, env=environment) as process,
+    ):
+        try:
+            terminal.shows(b"Read ")
+            terminal.type(b"n\n")
+            assert process.wait(WAIT_S) == 1
+        finally:
+            process.kill()
+    assert consume(user.bootstrap, target) == []

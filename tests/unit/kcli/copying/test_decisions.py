@@ -405,3 +405,8 @@ def test_a_batch_whose_timestamp_overflows_is_listed_as_corrupt() -> None:
 )
 def test_the_configs_that_limit_the_age_of_records(configs, limits) -> None:
     assert [*plan.age_limits(configs).items()] == limits
+
+
+def test_a_route_has_only_the_ranges_of_its_source_that_are_not_empty() -> None:
+    ranges = [OffsetRange("a", 0, 0, 5), OffsetRange("a", 1, 5, 5), OffsetRange("other", 0, 0, 5)]
+    assert SAME["a"].ranges_among(ranges) == ranges[:1]

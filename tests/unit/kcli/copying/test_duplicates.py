@@ -166,3 +166,12 @@ def test_a_hash_table_behaves_like_a_dict() -> None:
         expected[key] = [rng.randrange(-9, 9), rng.randrange(9)]
         table.put(key, expected[key])
     assert {key: list(table[key]) for key in keys if key in table} == expected
+
+
+def test_only_the_beginning_of_the_source_is_compared_with_a_target_that_is_too_large(monkeypatch) -> None:
+    limit = Limit(bytes=1 << 20, records=5)
+    monkeypatch.setattr(duplicates, "PLAIN_LIMIT", limit)
+    monkeypatch.setattr(duplicates, "BEGINNING", limit._replace(records=2))
+    present = [record(1, b"%d" % number) for number in range(10)]
+    originals = [*[record(1, b"new")] * 10, present[0]]
+    assert search(originals, present) == Findings(obstacle=render.too_much_to_compare(*limit))
