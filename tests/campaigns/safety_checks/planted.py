@@ -1533,8 +1533,8 @@ RECORD_FORMATS = (
     GuardBug(
         name="rounded-numbers-are-stored",
         file="kcli/commands/console_producer/large_numbers.py",
-        old="if not change.is_rounded:",
-        new="if False:",
+        old="for change in changes if not change.is_rounded)",
+        new="for change in changes if False)",
         harm="the producer stores an id that jq has rounded",
         tests=("tests/unit/kcli/commands/console_producer/test_rounded_numbers.py",),
     ),
