@@ -141,3 +141,12 @@ def test_an_unreadable_partition_is_reported_and_the_others_are_shown(
     (group,) = json.loads(out)["groups"]
     assert (group["lag"], group["lagSeconds"], code) == (4, None, 1)
     assert err == "t-0: A record batch has an impossible length\n"
+
+
+def test_watching_on_a_terminal_shows_the_rates(world: World, tmp_path: Path) -> None:
+    out, _, _ = run(["lag", "--watch", "--times", "1"], world, tmp_path, columns=100)
+    assert "CATCH-UP" in out
+
+
+def test_groups_are_selected_by_their_state(world: World, tmp_path: Path) -> None:
+    assert run(["groups", "list", "--where", "state=Dead", "--columns", "group"], world, tmp_path)[1:] == ("", 0)
