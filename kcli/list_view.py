@@ -24,10 +24,11 @@ from kcli.errors import ClusterChanged, Failure, WrongRule, few_lines, few_of
 from kcli.presentation import Presentation
 from kcli.printing import format_message, print_message, print_stream
 from kcli.report import Report
+from kcli.text.columns import UNKNOWN
 from kcli.text.fitting import draw
 from kcli.text.joining import join_lines
 from kcli.text.listing import Listing, Query, parse_query
-from kcli.text.tables import on_terminal, text_width
+from kcli.text.tables import is_on_terminal, labelled_lines, on_terminal, text_width
 from kcli.text.units import count_of
 from kcli.waits import Wait
 from kcli_protocol.errors import Rejected
@@ -110,6 +111,10 @@ class ListView[Row]:
         """Whether a column of --columns, --sort or --where needs a read."""
         return any(read in column.reads for column in self._query.asked)
 
+    def compared_texts(self, column_name: str) -> list[str]:
+        """Return the names or globs with which --where compares a column."""
+        return [str(condition.operand) for condition in self._query.conditions if condition.column.name == column_name]
+
     def needs(self, read: str) -> bool:
         return self.is_asked(read) or (self._is_drawn and any(read in column.reads for column in self._query.shown))
 
@@ -134,7 +139,24 @@ class ListView[Row]:
         return selection.rows
 
     def table(self, rows: Sequence[Row]) -> list[str]:
-        return draw(self._query.shown, rows)
+        """In a pipe, a single column of names has no heading, so that it can feed another command."""
+        first, *others = self._query.shown
+        lines = draw(self._query.shown, rows)
+        return lines[1:] if first.kind.is_name and not others and not is_on_terminal() else lines
+
+    def unknown_note(self, rows: Sequence[Row], table: Sequence[str]) -> list[str]:
+        """Tell a person how to get the figures of `table` that the view has not waited for, or could not read."""
+        headings = {*table[0].split()} if is_on_terminal() else ()
+        names = [
+            column.name
+            for column in self._query.shown
+            if column.reads
+            and column.name.upper() in headings
+            and column.name not in self.asked_columns
+            and any(column.value(row) == UNKNOWN for row in rows)
+        ]
+        note = f"? is unknown. To wait for it, or to see why: --columns +{','.join(names)}"
+        return labelled_lines("", note) if names else []
 
     def failures(self) -> tuple[str, ...]:
         return (*self._reads.failures, *self._undecided)

@@ -48,8 +48,8 @@ def describe(admin: Admin, types: Mapping[str, str], view: str, failed: lookup.F
         by_group = _read_positions(admin, groups, failed)
     elif view == MEMBERS and is_on_terminal():
         admin.lend_connections()
-        known = Reads(admin).start(lambda admin: _read_positions(admin, groups, {}))()
-        by_group = {} if isinstance(known, Unknown) else known
+        result = Reads(admin).start(lambda admin: _read_positions(admin, groups, {}))()
+        by_group = {} if isinstance(result, Unknown) else result
     overviews = [GroupOverview(group, by_group.get(name)) for name, group in groups.items() if name not in failed]
     text = render.descriptions(overviews, with_assignments=view == MEMBERS) if overviews or failed else NO_GROUPS
     data = {"groups": [*map(render.overview_data, overviews)], "failed": item_errors.errors_data(failed)}

@@ -26,6 +26,10 @@ class Range:
         return hash((self.low, self.high))
 
 
+class SomeNames(tuple[str, ...]):
+    """The names that are known. There may be more, so they are a bound, as a Range is for a number."""
+
+
 Value = str | tuple[str, ...] | float | Range | None
 UNKNOWN = Range(-math.inf, math.inf)
 UNLIMITED = math.inf
@@ -42,6 +46,12 @@ RETENTION_CONFIGS = tuple(
 
 def at_least(number: float) -> Range:
     return Range(number, math.inf)
+
+
+def names_value(names: tuple[str, ...], *, is_complete: bool) -> Value:
+    if is_complete:
+        return names
+    return SomeNames(names) if names else UNKNOWN
 
 
 def at_most(number: float) -> Range:

@@ -11,7 +11,7 @@ from fnmatch import fnmatchcase
 from typing import NamedTuple
 
 from kcli.errors import UsageError
-from kcli.text.columns import KEEP, UNKNOWN, UNLIMITED, UNLIMITED_WORDS, Column, Range, Value
+from kcli.text.columns import KEEP, UNKNOWN, UNLIMITED, UNLIMITED_WORDS, Column, Range, SomeNames, Value
 from kcli.text.spelling import did_you_mean
 
 COMPARISON = r"\s*([\w./-]+)\s*(!=|<=|>=|==|=|<|>)\s*(\S.*?)\s*"
@@ -75,7 +75,8 @@ class Condition[Row](NamedTuple):
         if isinstance(self.operand, str):
             texts = value if isinstance(value, tuple) else (self._text(row, value),)
             if self.column.kind.is_name:
-                return any(text == self.operand or fnmatchcase(text, self.operand) for text in texts)
+                is_match = any(text == self.operand or fnmatchcase(text, self.operand) for text in texts)
+                return None if isinstance(value, SomeNames) and not is_match else is_match
             return any(fnmatchcase(text.casefold(), self.operand.casefold()) for text in texts)
         if isinstance(value, Range) and value.low <= self.operand <= value.high:
             return True if value.low == value.high else None

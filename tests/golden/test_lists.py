@@ -97,7 +97,7 @@ def test_each_option_works_and_names_stay_whole(kcli, line, width, monkeypatch):
 def test_a_pipe_and_json_select_the_same_rows(kcli, line):
     column, _, last = LISTS[line]
     where = ("--where", f"{column}={last}")
-    assert {*kcli(line, *where, "--columns", column).splitlines()[1:]} == {last}
+    assert {*kcli(line, *where, "--columns", column).splitlines()} == {last}
     assert len(kcli(line, *where, "--json")) < len(kcli(line, "--where", f"{column}=*", "--json"))
     assert last in kcli(line, *where)
 

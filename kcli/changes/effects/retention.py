@@ -58,18 +58,18 @@ def require_same_losses(admin: Admin, changes: ConfigChanges, shown: Mapping[Con
 
 def _topic_losses(admin: Admin, topics: Mapping[str, Configs], changes: ConfigChanges) -> dict[ConfigResource, Losses]:
     retentions = read_topics(admin, topics)
-    known = _known(retentions)
-    described = if_available(admin, lambda: admin.describe_topics([*known])) if known else ()
+    readable = _readable(retentions)
+    described = if_available(admin, lambda: admin.describe_topics([*readable])) if readable else ()
     placed = {} if isinstance(described, Unknown) else {topic.name: topic for topic in described}
     defaults = BrokerDefaults(admin, online_brokers(placed.values()), changes)
-    defaults.complete(known)
+    defaults.complete(readable)
     losses = {}
     for name, new in topics.items():
-        if name in known:
-            brokers = defaults.of_topic(placed[name], known[name]) if name in placed else [NO_DEFAULTS]
-            loss = _losses({name: plan.change_of_topic(known[name], new, brokers)})
+        if name in readable:
+            brokers = defaults.of_topic(placed[name], readable[name]) if name in placed else [NO_DEFAULTS]
+            loss = _losses({name: plan.change_of_topic(readable[name], new, brokers)})
             loss = loss._replace(shared_defaults=plan.shared_defaults(brokers))
-            if plan.ignores_retention(known[name], new, brokers):
+            if plan.ignores_retention(readable[name], new, brokers):
                 loss = loss._replace(compacted_only=(name,))
         else:
             loss = _losses({name: plan.change_of_unread_topic(new)} if name in retentions else {})
@@ -98,14 +98,14 @@ def _broker_losses(
     if not lowered:
         return losses
     retentions = read_topics(admin, [name for name, brokers in hosts.items() if brokers & lowered])
-    known = _known(retentions)
-    defaults.complete(known)
-    has_unseen = len(known) < len(retentions) or may_hide_topics(admin)
+    readable = _readable(retentions)
+    defaults.complete(readable)
+    has_unseen = len(readable) < len(retentions) or may_hide_topics(admin)
     for resource, brokers in affected.items():
         if brokers & lowered:
             by_topic = {
                 name: plan.change_of_topic(topic, {}, [defaults[broker] for broker in brokers & hosts[name]])
-                for name, topic in known.items()
+                for name, topic in readable.items()
             }
             losses[resource] = _losses(by_topic)._replace(has_unseen_topics=has_unseen)
     return losses
@@ -132,7 +132,7 @@ def find_move_losses(
     if all(value == values[0] and len(value) == len(plan.RETENTION) for value in values):
         return MoveLosses()
     retentions = read_topics(admin, {partition.topic for partition in sources})
-    defaults.complete(_known(retentions))
+    defaults.complete(_readable(retentions))
 
     by_topic = defaultdict[str, set[RetentionChange]](set)
     at_risk = set[TopicPartition]()
@@ -163,7 +163,7 @@ def find_move_losses(
     return MoveLosses(_with_counts(admin, [losses], at_risk)[0], frozenset(stricter), frozenset(unread))
 
 
-def _known(retentions: Mapping[str, TopicRetention | Unknown]) -> dict[str, TopicRetention]:
+def _readable(retentions: Mapping[str, TopicRetention | Unknown]) -> dict[str, TopicRetention]:
     return {name: topic for name, topic in retentions.items() if not isinstance(topic, Unknown)}
 
 

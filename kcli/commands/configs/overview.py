@@ -56,32 +56,33 @@ def list_entities(admin: Admin, request: DescribeRequest, presentation: Presenta
 
 
 def _read_cluster(admin: Admin, reader: ConfigsReader, *, may_have_gaps: bool, hides_internal: bool) -> ReadRows:
-    """Read the entities of all types. With `may_have_gaps`, what is denied or slow is only noted."""
+    """Read the entities of all types. With `may_have_gaps`, what is denied or behind a dead broker is only noted."""
     further_reads: dict[str, Callable[[Admin], ReadRows]] = {
-        "configs of brokers": reader.read_brokers,
         "configs of groups": partial(reader.read_configured, kind="groups"),
         "client metrics subscriptions": partial(reader.read_configured, kind="client-metrics"),
         "quotas": partial(read_quotas, entity_filter={}),
         "SCRAM credentials": read_credentials,
     }
     reads = Reads(admin)
-    waits = {subject: reads.start(read, is_asked=not may_have_gaps) for subject, read in further_reads.items()}
+    # Only the brokers' configs need every broker. Any broker has the other rows, as it has those of the topics.
+    waits = {"configs of brokers": reads.start(reader.read_brokers, is_asked=not may_have_gaps)}
+    waits |= {subject: reads.start(read, is_asked=True) for subject, read in further_reads.items()}
     topics = reader.read(admin, "topics", _topic_names(admin, hides_internal))
-    result = joined([topics, *_known(admin, {subject: wait() for subject, wait in waits.items()})])
+    result = joined([topics, *_rows_and_errors(admin, {subject: wait() for subject, wait in waits.items()})])
     return result._replace(failures=(), notes=[*result.failures, *result.notes]) if may_have_gaps else result
 
 
-def _known(admin: Admin, results: dict[str, ReadRows | Unknown]) -> list[ReadRows]:
+def _rows_and_errors(admin: Admin, results: dict[str, ReadRows | Unknown]) -> list[ReadRows]:
     """Turn the reads that have failed into a line for each reason, unless the cluster has no such entities."""
-    known = list[ReadRows]()
+    read_rows = list[ReadRows]()
     subjects_by_reason = dict[str, list[str]]()
     for subject, result in results.items():
         if not isinstance(result, Unknown):
-            known.append(result)
+            read_rows.append(result)
         elif not is_not_offered(admin, result.failure):
             subjects_by_reason.setdefault(short_reason(result.failure.message), []).append(subject)
     lines = [f"Cannot show the {', '.join(subjects)}: {reason}" for reason, subjects in subjects_by_reason.items()]
-    return [*known, ReadRows((), lines)]
+    return [*read_rows, ReadRows((), lines)]
 
 
 def _read_type(
@@ -110,7 +111,9 @@ def _read_quotas(admin: Admin, request: DescribeRequest, *, has_patterns: bool) 
     entities = request.entities._replace(names=()) if has_patterns else request.entities
     results = [read_quotas(admin, plan.quota_filter(entities))]
     if entities.types == ("users",) and "" not in entities.names:
-        results += _known(admin, {"SCRAM credentials": if_allowed(lambda: read_credentials(admin, entities.names))})
+        results += _rows_and_errors(
+            admin, {"SCRAM credentials": if_allowed(lambda: read_credentials(admin, entities.names))}
+        )
     result = joined(results)
     if not has_patterns:
         return result

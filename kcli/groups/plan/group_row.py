@@ -9,12 +9,16 @@ if TYPE_CHECKING:  # a plain list reads no positions
 
 
 class GroupRow(NamedTuple):
-    """A figure is None if it is unknown."""
+    """A figure is None if it is unknown.
+
+    may_have_hidden_topics  `topics` may lack a topic of --where, since this user may not describe it
+    """
 
     listed: GroupListing
     member_count: int | None = None
     topics: tuple[str, ...] | None = None
     positions: GroupPositions | None = None
+    may_have_hidden_topics: bool = False
 
 
 def figures_data(row: GroupRow) -> dict[str, object]:

@@ -6,7 +6,7 @@ from kcli.client.model.groups import CONSUMER_PROTOCOL, UNKNOWN_STATE, GroupList
 from kcli.errors import few_of
 from kcli.groups.plan.group_row import GroupRow
 from kcli.groups.plan.positions import PartitionRow, total_lag
-from kcli.text.columns import COUNT, NAME, NAMES, UNKNOWN, Column, Value, at_least
+from kcli.text.columns import COUNT, NAME, NAMES, UNKNOWN, Column, Value, at_least, names_value
 from kcli.text.fitting import draw
 from kcli.text.joining import join_lines
 from kcli.text.listing import Listing
@@ -15,6 +15,7 @@ from kcli.text.tables import is_on_terminal
 NO_GROUPS = "No groups are visible to this user.\n"
 NO_MATCH = "No visible group matches these options.\n"
 HIDDEN_OFFSETS = "This user may not describe all topics, and the lag omits those that are hidden."
+HIDDEN_TOPICS = "This user may not describe all topics that --where may mean, and brokers omit the offsets in those."
 # The reads of the columns.
 MEMBERS = "members"
 OFFSETS = "offsets"
@@ -35,6 +36,10 @@ def lag_value(partitions: Sequence[PartitionRow] | None, may_have_hidden_offsets
 def topics_cell(topics: Sequence[str] | None) -> str | None:
     """On a terminal, name only the first topics, so that one row cannot fill the screen."""
     return few_of(topics, most=MAX_TOPICS) if topics and is_on_terminal() else None
+
+
+def _topics(row: GroupRow) -> Value:
+    return UNKNOWN if row.topics is None else names_value(row.topics, is_complete=not row.may_have_hidden_topics)
 
 
 def _type_and_protocol(row: GroupRow) -> str:
@@ -73,7 +78,7 @@ GROUPS = Listing[GroupRow](
         ),
         Column(
             "topics",
-            lambda row: UNKNOWN if row.topics is None else row.topics,
+            _topics,
             NAMES,
             text=lambda row: topics_cell(row.topics),
             priority=2,

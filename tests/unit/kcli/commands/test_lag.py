@@ -28,11 +28,16 @@ def world(tmp_path: Path) -> World:
 
 
 @pytest.mark.parametrize(
-    "line", ["--interval 0.01", "--interval 0", "--interval 0.01 --max-lag 0", "--interval 0.01 --topic none"]
+    "line", ["--interval 0.01", "--interval 0", "--interval 0.01 --max-lag 0", "--interval 0.01 --topic none.*"]
 )
 def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> None:
     out, _, _ = run(["lag", *line.split(), "--output", "json"], world, tmp_path)
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
+
+
+def test_a_mistyped_topic_does_not_pass_a_limit(world: World, tmp_path: Path) -> None:
+    out, err, code = run(["lag", "--interval", "0", "--topic", "none", "--max-lag", "0"], world, tmp_path)
+    assert (out, err.splitlines()[0], code) == ("", "Topic 'none' does not exist", 1)
 
 
 def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> None:
@@ -42,8 +47,8 @@ def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> 
 
 
 def test_lag_command_fetches_no_records_if_no_group_has_lag(world: World, tmp_path: Path) -> None:
-    run(["lag", "--interval", "0", "--topic", "none"], world, tmp_path)
-    assert world.requests == ["list_groups", "describe_groups", "list_group_offsets"]
+    run(["lag", "--interval", "0", "--topic", "none.*"], world, tmp_path)
+    assert world.requests == ["list_groups", "describe_groups", "list_group_offsets", "describe_topics"]
 
 
 def test_rates_are_computed_from_two_samples(world: World, tmp_path: Path) -> None:

@@ -105,10 +105,24 @@ def test_where_selects_no_group_by_a_lag_that_may_omit_hidden_topics(directory: 
     ):
         assert as_user("admin", line)[0] == 0
     for line in ("groups list export --where lag=0 --columns group", "lag export --where lag=0 --columns group"):
-        assert as_user("admin", line) == (0, "GROUP\nexport\n", "")
+        assert as_user("admin", line) == (0, "export\n", "")
         code, out, err = as_user("ida", line)
         assert (code, "export" in out, HIDDEN_OFFSETS in err) == (1, False, True)
-    assert as_user("ida", "lag -t public --where lag=0 --columns group") == (0, "GROUP\nexport\n", "")
+    assert as_user("ida", "lag -t public --where lag=0 --columns group") == (0, "export\n", "")
+    for noun in ("groups list", "lag"):
+        assert as_user("admin", f"{noun} export --where topics!=pay* --columns group") == (0, "export\n", "")
+        code, out, err = as_user("ida", f"{noun} export --where topics!=pay* --columns group")
+        assert (code, out, "whose TOPICS is unknown, or only a bound: export" in err) == (1, "", True)
+        assert as_user("ida", f"{noun} export --where topics=pub* --columns group")[:2] == (0, "export\n")
+    assert as_user("ida", "groups list --where topics!=public --columns group") == (0, "", "")
+    for line, reason in (
+        ("groups list -t payments --json", "may not describe all topics"),
+        ("lag -t payments --max-lag 5", "Topic authorization failed"),
+        ("lag -t pay.* --max-lag 5", "may not describe all topics"),
+    ):
+        code, _, err = as_user("ida", line)
+        assert code == 1
+        assert reason in err
     assert "lag at least 0" in as_user("ida", "groups describe export")[1]
     assert as_user("ida", "lag export --max-lag 5 --interval 0")[0] == 0
 
