@@ -37,25 +37,25 @@ jobs:
           - hosts containers kubernetes
     steps:
       # The updates from earlier releases check out their commits.
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
       # The simulator's seeds are recorded with this version.
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
-      - uses: actions/setup-java@v5
+      - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: "25"
-      - uses: actions/setup-go@v6
+      - uses: actions/setup-go@v7
         with:
           go-version: "1.27"
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: "26"
       - if: contains(matrix.parts, 'kubernetes')
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
       # Ubuntu forbids user namespaces. Without them, the commands of the manual would be skipped.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       # The runner has Maven, Chrome, PowerShell, pipx and sshd. Some tests run kcli as another user.
@@ -71,7 +71,7 @@ jobs:
           sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" KCLI_KERNELS=compiled
           make release-check PART='${{ matrix.parts }}' TEST_SEED=${{ github.run_number }}
       - if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: logs of ${{ matrix.parts }}
           path: build/release-check/*.log
@@ -81,10 +81,10 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -96,11 +96,11 @@ jobs:
     env:
       KAFKA_VERSION: 4.4.0
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
-      - uses: actions/setup-java@v5
+      - uses: actions/setup-java@v6
         with:
           distribution: temurin
           java-version: "25"

@@ -17,8 +17,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v5
-      - uses: actions/setup-python@v6
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
       - name: Build the sdist
@@ -36,7 +36,7 @@ jobs:
           kcli --version | grep --fixed-strings "kcli $GITHUB_REF_NAME "
           kcli cluster run -- sh -ec 'kcli topics create first; seq 3 | kcli produce first; kcli consume first --last 1 > last.txt'
           test "$(cat last.txt)" = 3
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: sdist
           path: dist
@@ -50,13 +50,13 @@ jobs:
       matrix:
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-latest, macos-15-intel, windows-2025]
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: sdist
       # pyproject.toml has the options.
       - run: pipx run cibuildwheel "kcli_kafka-$GITHUB_REF_NAME.tar.gz"
         shell: bash
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: wheels for ${{ matrix.runner }}
           path: wheelhouse
@@ -65,7 +65,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: docker build --tag kcli-kafka .
       - name: Use the image through Kafka's scripts
         run: |
