@@ -50,7 +50,8 @@ class Transcript(NamedTuple):
 
 def machines_of(version: Version) -> list[list[str]]:
     """Return the pages that share a machine, in their order, as the version's own test of its manual has them."""
-    module = ast.parse((version.source / "tests" / "conformance" / "test_pages.py").read_text())
+    (test_file,) = (version.source / "tests").rglob("test_pages.py")  # its directory depends on the version
+    module = ast.parse(test_file.read_text())
     (table,) = (node.value for node in module.body if isinstance(node, ast.AnnAssign) and node.target.id == "MACHINES")
     return [[*pages] for pages in ast.literal_eval(table).values()]
 

@@ -398,7 +398,9 @@ KEEPING_DATA = (
         old="lacks_yes = bool(self._losses) and not self._request.yes",
         new="lacks_yes = False",
         harm="the target's retention deletes the copy",
-        tests=("tests/conformance/test_copy.py::test_a_copy_into_a_shorter_retention_needs_a_confirmation",),
+        tests=(
+            "tests/integration/kcli/copying/test_copy.py::test_a_copy_into_a_shorter_retention_needs_a_confirmation",
+        ),
     ),
     GuardBug(
         name="a-filtered-copy-overfills-its-target",
@@ -406,7 +408,10 @@ KEEPING_DATA = (
         old="task.check_sizes(self._sizes_after(packed))",
         new="pass",
         harm="the target's retention deletes the copy",
-        tests=("tests/conformance/test_copy.py::test_a_filtered_copy_stops_before_it_exceeds_the_retention_bytes",),
+        tests=(
+            "tests/integration/kcli/copying/test_copy.py::"
+            "test_a_filtered_copy_stops_before_it_exceeds_the_retention_bytes",
+        ),
     ),
     GuardBug(
         name="a-moved-group-skips-deleted-copies",
@@ -423,7 +428,7 @@ KEEPING_DATA = (
         new="if True:",
         harm="a group never reads what others have written to the target",
         tests=(
-            "tests/conformance/test_copy_groups.py::"
+            "tests/integration/kcli/copying/test_copy_groups.py::"
             "test_only_a_group_that_would_skip_records_between_two_runs_is_not_moved",
         ),
     ),
@@ -433,7 +438,10 @@ KEEPING_DATA = (
         old="self._active = active_groups(groups.active_sides, self._pending)",
         new="self._active = {}",
         harm="a cutover begins while the consumers still read the source",
-        tests=("tests/conformance/test_copy_groups.py::test_groups_leave_a_read_only_cluster_only_without_members",),
+        tests=(
+            "tests/integration/kcli/copying/test_copy_groups.py::"
+            "test_groups_leave_a_read_only_cluster_only_without_members",
+        ),
     ),
     GuardBug(
         name="a-cutover-ignores-open-transactions",
@@ -442,7 +450,7 @@ KEEPING_DATA = (
         new="if lines := []:",
         harm="a cutover leaves the records behind an open transaction in the source",
         tests=(
-            "tests/conformance/test_copy_groups.py::"
+            "tests/integration/kcli/copying/test_copy_groups.py::"
             "test_a_cutover_needs_a_confirmation_while_an_open_transaction_hides_records",
         ),
     ),
@@ -461,7 +469,8 @@ KEEPING_DATA = (
         new="if False:",
         harm="an old value replaces a newer one",
         tests=(
-            "tests/conformance/test_copy.py::test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones",
+            "tests/integration/kcli/copying/test_copy.py::"
+            "test_a_copy_replaces_older_values_of_a_compacted_target_but_no_newer_ones",
         ),
     ),
     GuardBug(
@@ -504,7 +513,10 @@ KEEPING_DATA = (
         old="self.decoder.forget_schemas()",
         new="pass",
         harm="records are printed with the schema of a former registry",
-        tests=("tests/conformance/test_schema_ids.py::test_consumer_drops_cached_schemas_when_its_topic_is_recreated",),
+        tests=(
+            "tests/integration/kcli/records/test_schema_ids.py::"
+            "test_consumer_drops_cached_schemas_when_its_topic_is_recreated",
+        ),
     ),
     GuardBug(
         name="a-replay-sees-only-one-partition",

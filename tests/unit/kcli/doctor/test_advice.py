@@ -1,6 +1,7 @@
 """Advice works: after the commands of a finding have run, `kcli doctor` no longer reports it.
 
-The commands for dead-letter topics need a real broker: tests/conformance/test_doctor_dead_letters.py runs them.
+The commands for dead-letter topics need a real broker:
+tests/integration/kcli/doctor/test_doctor_dead_letters.py runs them.
 """
 
 import copy

@@ -7,7 +7,6 @@ import json
 import signal
 import subprocess
 import sys
-from pathlib import Path
 
 import pytest
 from kafka.admin import NewTopic
@@ -15,10 +14,11 @@ from kafka.errors import KafkaError, TopicAuthorizationFailedError
 
 from kcli.errors import Failure
 from kcli.testing import Cluster
+from tests.support import ROOT
 from tests.support.project.schemas import validate
 from tests.support.running import in_process
 
-SCHEMAS = Path(__file__).parents[2] / "schemas/output"
+SCHEMAS = ROOT / "schemas/output"
 CONFIG = {"offsets.topic.num.partitions": "1", "transaction.state.log.num.partitions": "1"}
 pytestmark = pytest.mark.kafka_python
 

@@ -3,7 +3,6 @@
 import json
 import re
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
 import kafka
 import kafka.errors
@@ -13,6 +12,7 @@ from confluent_kafka import KafkaError, KafkaException, TopicPartition
 from kcli.testing import Cluster
 from kcli_protocol.messages.create_topics import CreatableTopic, CreateTopicsRequest
 from kcli_protocol.messages.list_groups import ListGroupsRequest
+from tests.support import ROOT
 from tests.support.machines.systems import linux_only
 from tests.support.project.schemas import validate
 from tests.support.waiting import until
@@ -21,7 +21,7 @@ from tests.support.workloads.raw_client import RawClient
 
 pytestmark = pytest.mark.timeout(300)
 BACKOFF_MS = 10
-SCHEMAS = Path(__file__).parents[2] / "schemas" / "output"
+SCHEMAS = ROOT / "schemas" / "output"
 
 
 @pytest.fixture(scope="module")

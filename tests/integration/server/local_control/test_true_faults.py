@@ -7,7 +7,6 @@ import json
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
-from pathlib import Path
 from threading import Event
 
 import pytest
@@ -18,6 +17,7 @@ from kcli.cluster.own_client import connect_to_running
 from kcli.errors import Failure
 from kcli.testing import Cluster
 from kcli_protocol.messages.metadata import MetadataRequest, MetadataRequestTopic
+from tests.support import ROOT
 from tests.support.project.schemas import validate
 from tests.support.running import in_process
 from tests.support.servers.broker import RunningKcli
@@ -26,7 +26,7 @@ from tests.support.workloads.clients import WAIT_S, consume, create_topic, produ
 from tests.support.workloads.raw_client import RawClient
 
 pytestmark = pytest.mark.timeout(300)
-SCHEMAS = Path(__file__).parents[2] / "schemas" / "output"
+SCHEMAS = ROOT / "schemas" / "output"
 CONFIG = {
     "offsets.topic.num.partitions": "1",
     "offsets.topic.replication.factor": "2",

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support import ROOT
 from tests.support.fake_brokers.managed_services import ACCOUNT_NUMBER, BUCKET, SERVICE_ACCOUNT, SERVICES, Imitation
 from tests.support.running import in_process
 from tests.support.servers.broker import kcli as kcli_process
@@ -17,7 +18,7 @@ from tests.support.servers.cluster import Cluster
 from tests.support.servers.nodes import OPEN_WITH_ACLS, SMALL_INTERNAL_TOPICS
 from tests.support.thorough import IS_THOROUGH
 
-PAGE = Path(__file__).parents[2] / "docs" / "guides" / "managed-services.md"
+PAGE = ROOT / "docs" / "guides" / "managed-services.md"
 REPLICATION = {"offsets.topic.replication.factor": "3", "default.replication.factor": "3"}
 # These use signals, or the descriptors of their standard streams.
 NEED_A_PROCESS = ("produce", "consume", "copy", "sql")

@@ -2,19 +2,19 @@
 
 import json
 import random
-from pathlib import Path
 
 import confluent_kafka
 import pytest
 
 from kcli.client.connection import Connection
 from kcli.records.ranges.source import RangeSource
+from tests.support import ROOT
 from tests.support.project.schemas import validate
 from tests.support.servers.nodes import HOST, OPEN_WITH_ACLS
 from tests.support.workloads.clients import consume, create_topic, librdkafka_admin, produce
 from tests.support.workloads.keyed_application import KeyedApplication
 
-SCHEMA = json.loads((Path(__file__).parents[2] / "schemas/output/dead-letters.schema.json").read_text())
+SCHEMA = json.loads((ROOT / "schemas/output/dead-letters.schema.json").read_text())
 NOISE = random.Random(0).randbytes(2000)
 
 

@@ -9,10 +9,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.support import ROOT
 from tests.support.running.new_machine import can_make_machines, run_on_new_machine, write_page
 from tests.support.watchdog import ENDS_WITH_THE_RUN
-
-ROOT = Path(__file__).parents[2]
 
 # The pages that share a machine, in this order, and patterns that the output of each must match.
 MACHINES: dict[str, dict[str, list[str]]] = {

@@ -1,0 +1,1 @@
+"""The commands of the manual run, and print what their pages show."""
