@@ -1,1 +1,1 @@
-"""Tests that start processes. The directories mirror the source, as those of tests/unit do."""
+"""Tests of whole commands and nodes. The directories mirror the source, as those of tests/unit do."""

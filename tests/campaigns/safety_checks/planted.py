@@ -848,13 +848,13 @@ PLANNING = (
 )
 
 # Running reassignments, and their throttles.
-DISK_TESTS = "tests/campaigns/reassignments/test_disks.py"
-THROTTLE_TESTS = "tests/campaigns/reassignments/test_throttles.py"
-RUN_TESTS = "tests/campaigns/reassignments/test_runs.py"
-FENCING_TESTS = "tests/campaigns/reassignments/test_fencing.py"
-REPORT_TESTS = "tests/campaigns/reassignments/test_reports.py"
-PERMANENT_TESTS = "tests/campaigns/reassignments/test_permanent_throttles.py"
-THROTTLE_MARK_TESTS = "tests/campaigns/reassignments/test_marks.py"
+DISK_TESTS = "tests/integration/kcli/reassignments/test_disks.py"
+THROTTLE_TESTS = "tests/integration/kcli/reassignments/throttles/test_throttles.py"
+RUN_TESTS = "tests/integration/kcli/reassignments/runs/test_runs.py"
+FENCING_TESTS = "tests/integration/kcli/reassignments/test_fencing.py"
+REPORT_TESTS = "tests/integration/kcli/reassignments/test_reports.py"
+PERMANENT_TESTS = "tests/integration/kcli/reassignments/throttles/test_permanent_throttles.py"
+THROTTLE_MARK_TESTS = "tests/integration/kcli/reassignments/throttles/test_marks.py"
 MOVING = (
     GuardBug(
         name="an-unsafe-plan-is-started",
@@ -934,7 +934,10 @@ MOVING = (
         old="int(key.name) in unresponsive}",
         new="False}",
         harm="a slow broker loses its permanent rate",
-        tests=("tests/campaigns/reassignments/test_marks.py::test_a_rate_that_was_not_read_in_time_is_not_replaced",),
+        tests=(
+            "tests/integration/kcli/reassignments/throttles/test_marks.py::"
+            "test_a_rate_that_was_not_read_in_time_is_not_replaced",
+        ),
     ),
     GuardBug(
         name="standing-rates-are-deleted",
