@@ -606,7 +606,7 @@ KEEPING_DATA = (
         old="committed_only=False, reader=DEBUGGING)",
         new="committed_only=False)",
         harm="a topic with records beyond its high watermark is deleted as empty",
-        tests=("tests/sim/test_empty_topics.py",),
+        tests=("tests/simulated/kcli/test_empty_topics.py",),
     ),
 )
 
@@ -1626,7 +1626,10 @@ READING = (
         old="or ids.get(partition.topic, origin.topic_id) != origin.topic_id",
         new="",
         harm="before Kafka 4.2, a group skips the first records of a recreated topic",
-        tests=("tests/sim/test_committed_epochs.py::test_the_offset_of_a_deleted_topic_does_not_reach_its_successor",),
+        tests=(
+            "tests/simulated/kcli/test_committed_epochs.py::"
+            "test_the_offset_of_a_deleted_topic_does_not_reach_its_successor",
+        ),
     ),
     GuardBug(
         name="an-epoch-reaches-a-recreated-topic",
@@ -1634,7 +1637,10 @@ READING = (
         old="or origin.epoch <= epochs.get(partition, NO_EPOCH)",
         new="or True",
         harm="before Kafka 2.8, Java's consumer waits for an epoch that a recreated topic lacks",
-        tests=("tests/sim/test_committed_epochs.py::test_without_topic_ids_a_recreated_topic_gets_no_later_epoch",),
+        tests=(
+            "tests/simulated/kcli/test_committed_epochs.py::"
+            "test_without_topic_ids_a_recreated_topic_gets_no_later_epoch",
+        ),
     ),
 )
 

@@ -4,11 +4,11 @@ import os
 import subprocess
 import sys
 from hashlib import sha256
-from pathlib import Path
 
 import pytest
 
 from tests.sim.worlds import KINDS, MIX, SECONDS, kind_of, play
+from tests.support import ROOT
 from tests.support.thorough import IS_THOROUGH, seeds, tries
 
 # These take seconds, and have separate tests. Only `make thorough` runs them here.
@@ -17,7 +17,7 @@ SEEDS = seeds(1, thorough=2, first=3)
 WORLDS = [(kind, seed) for kind in KINDS if IS_THOROUGH or kind not in COSTLY_KINDS for seed in SEEDS]
 PRINT_DIGESTS = """
 import logging
-from tests.sim.test_worlds import WORLDS, digest
+from tests.simulated.simulator.test_worlds import WORLDS, digest
 logging.disable(logging.CRITICAL)
 print(*(digest(*world) for world in WORLDS))
 """
@@ -37,7 +37,7 @@ def test_simulation_is_identical_in_another_process_and_in_any_order() -> None:
     """The other process has different string hashes and object addresses, and runs the simulations in reverse order."""
     printed = subprocess.check_output(
         [sys.executable, "-c", PRINT_DIGESTS],
-        cwd=Path(__file__).parents[2],
+        cwd=ROOT,
         env={**os.environ, "PYTHONHASHSEED": "12345"},
         text=True,
     )
