@@ -224,6 +224,12 @@ def unmeasured(brokers: Sequence[int]) -> str:
     return f"Warning: the cluster does not report the free space of broker {few_of(brokers)}, so it is not checked."
 
 
+def only_reassigned_left(*, is_rollback: bool) -> str:
+    if is_rollback:
+        return "The rest is rolled back. Only --force would also revert what another command has reassigned."
+    return "Nothing is left to resume. Only --force would override what another command has reassigned."
+
+
 def halted(moving: Sequence[TopicPartition], *, start: str, throttled: bool) -> str:
     """Describe which reassignments are still in progress after a run ended early. `start` prefixes the message."""
     if not moving:
