@@ -7,13 +7,14 @@ reads further back in the target whenever it meets an older record.
 
 from array import array
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
 from math import inf
 from typing import NamedTuple
 
 from kcli.client.consumer.fetched_chunks import FetchedChunk
+from kcli.client.model import TopicPartition
 from kcli.client.pipeline.decoding import Corrupt
 from kcli.clock import wall_clock_ms
 from kcli.command_line.second_cluster import NamedCluster
@@ -151,6 +152,7 @@ class DuplicateSearch(NamedTuple):
     rate               the limit in bytes per second
     own_producers      the producers of earlier runs, whose records in the target are ignored
     has_moved_groups   whether the applications have used the target, so that its records may have been copied back
+    unconfirmed        how many records an interrupted run may have written to each target partition
     """
 
     source: RangeSource
@@ -163,9 +165,13 @@ class DuplicateSearch(NamedTuple):
     bar: ReadProgressBar
     own_producers: frozenset[int] = frozenset()
     has_moved_groups: bool = False
+    unconfirmed: Mapping[TopicPartition, int] = {}
 
     def search(self, ranges: Sequence[OffsetRange], logs: Sequence[OffsetRange], *, is_compacted: bool) -> Findings:
         """Return the risks of copying `ranges` to the topic whose partitions have the offsets `logs`."""
+        logs = self._after_unconfirmed(logs)
+        if not logs:
+            return Findings()
         index = TargetIndex(tracks_keys=is_compacted, changes_ids=self.changes_ids)
         is_brief = self.has_journal and not is_compacted
         limit = COMPACTED_LIMIT if is_compacted else PLAIN_LIMIT
@@ -188,6 +194,29 @@ class DuplicateSearch(NamedTuple):
         finally:
             self.bar.clear()
         return Findings(index.has_duplicates, index.replaced_keys, target.obstacle)
+
+    def _after_unconfirmed(self, logs: Sequence[OffsetRange]) -> list[OffsetRange]:
+        """Return what remains of the logs without the interrupted run's batches at their beginning."""
+        starts = {log.topic_partition: log.start for log in logs}
+        beginnings = [
+            log._replace(end=min(log.end, log.start + count))
+            for log in logs
+            if (count := self.unconfirmed.get(log.topic_partition))
+        ]
+        if beginnings:
+            with self.target_cluster.named_in_failures():
+                reader = self.target.read(beginnings, rate=self.rate)
+                reader.skip_corrupt_batches()
+                try:
+                    for batch in reader:
+                        tp = batch.topic_partition
+                        if batch.head.producer_id in self.own_producers and batch.head.base_offset == starts[tp]:
+                            starts[tp] = batch.end
+                except BrokerError as error:
+                    # The comparison reports the missing permission.
+                    if error.code != ErrorCode.TOPIC_AUTHORIZATION_FAILED:
+                        raise
+        return [log._replace(start=start) for log in logs if (start := starts[log.topic_partition]) < log.end]
 
     def _chunks(self, ranges: Sequence[OffsetRange]) -> Iterator[FetchedChunk]:
         reader = self.source.read(self.source.existing_parts(ranges), rate=self.rate)

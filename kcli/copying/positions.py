@@ -124,26 +124,27 @@ class PositionFinder(NamedTuple):
     def with_records(self, ranges: Iterable[OffsetRange]) -> list[OffsetRange]:
         """Return the ranges of the source in which a consumer gets a record, and not only markers. Raises Failure."""
         parts = [part for part in ranges if part.length > 0]
-        found = {batch.topic_partition for batch in self.source.first_batches(parts, SAMPLE_BYTES, 1)} if parts else ()
-        return [part for part in parts if part.topic_partition in found]
+        batches = self.source.first_batches(parts, SAMPLE_BYTES, 1) if parts else ()
+        partitions_with_records = {batch.topic_partition for batch in batches}
+        return [part for part in parts if part.topic_partition in partitions_with_records]
 
     def other_records(self, spans: Collection[OffsetRange], producer_ids: Collection[int]) -> dict[OffsetRange, int]:
         """Return the offset of a record that none of these producers wrote, for each span of the target that has one.
 
         Raises Failure.
         """
-        found = dict[OffsetRange, int]()
+        first_offsets = dict[OffsetRange, int]()
         for tp, pending in _by_partition(span for span in spans if span.length > 0).items():
             whole = OffsetRange(*tp, min(span.start for span in pending), max(span.end for span in pending))
             with self.target_cluster.named_in_failures():
                 existing = self.target.existing_parts([whole])
             others = (batch for batch in self._read_target(existing) if batch.head.producer_id not in producer_ids)
             for offset in _offsets_of(others):
-                found |= {span: offset for span in pending if span.start <= offset < span.end}
-                pending = [span for span in pending if span not in found and offset < span.end]
+                first_offsets |= {span: offset for span in pending if span.start <= offset < span.end}
+                pending = [span for span in pending if span not in first_offsets and offset < span.end]
                 if not pending:
                     break
-        return found
+        return first_offsets
 
     def others_among_copies(self, spans: Collection[OffsetRange], state: CopyState) -> dict[OffsetRange, int]:
         """Like `other_records`, for spans between the start of the copy and its last record. Raises Failure."""

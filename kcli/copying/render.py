@@ -41,9 +41,7 @@ NAME_TARGET_REGISTRY = (
 NEEDS_CONFIGS = "Ask the topic's owner, or get the permission DescribeConfigs."
 TARGET_NOT_READABLE = "you have no permission to read them"
 TARGET_CORRUPT = "some of them are corrupt"
-ALLOW_DUPLICATES = "To copy the records even if that duplicates some, add --allow-duplicates."
-ALLOW_DUPLICATES_AND_YES = "To confirm, add --allow-duplicates and --yes."
-ADD_YES = "To confirm, add --yes."
+ALLOW_DUPLICATES = "--allow-duplicates"
 NEEDS_CONFIRMATION = "This copy needs a confirmation."
 CUTOVER_LEAVES_RECORDS = (
     "The groups would move without these records. Wait until the transactions have ended, and run the command again."
@@ -348,6 +346,11 @@ def rival_copy(partition: TopicPartition, offset: int) -> str:
     )
 
 
+def how_to_confirm(options: str) -> str:
+    purpose = "copy the records even if that duplicates some" if options == ALLOW_DUPLICATES else "confirm"
+    return f"To {purpose}, add {options}."
+
+
 def placed_by_rules(topic: str, origin: str) -> str:
     return f"{topic} follows {origin}."
 
@@ -356,7 +359,12 @@ def configs_differ(source: str, target: str, differences: Mapping[str, tuple[str
     lines = [
         f"  {name}: {_config_value(new)} instead of {_config_value(old)}" for name, (old, new) in differences.items()
     ]
-    return "\n".join([f"These configs of {target} differ from those of {source}:", *lines])
+    return "\n".join([f"These configs of {target} differ from those of {_source_name(source, target)}:", *lines])
+
+
+def _source_name(source: str, target: str) -> str:
+    """A topic usually keeps its name in another cluster."""
+    return "its source" if source == target else source
 
 
 def _config_value(value: str | None) -> str:
@@ -364,11 +372,12 @@ def _config_value(value: str | None) -> str:
 
 
 def timestamps_restored(source: str, target: str, configs: Mapping[str, str]) -> str:
-    return f"{target} now has the timestamp configs of {source}: {', '.join(map('='.join, configs.items()))}."
+    values = ", ".join(map("=".join, configs.items()))
+    return f"{target} now has the timestamp configs of {_source_name(source, target)}: {values}."
 
 
 def timestamps_not_restored(source: str, target: str, reason: str, command: str) -> str:
-    return f"{target} lacks the timestamp configs of {source}. {reason}\nTo set them: {command}"
+    return f"{target} lacks the timestamp configs of {_source_name(source, target)}. {reason}\nTo set them: {command}"
 
 
 def configs_not_readable(source: str, target: str) -> str:

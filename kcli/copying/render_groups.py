@@ -125,9 +125,8 @@ def has_committed(side: str) -> str:
 
 
 def overwrites(group: str, partitions: Sequence[TopicPartition]) -> str:
-    return (
-        f"Group {group} already has offsets in {few_of([*map(str, partitions)])} of the target. They are overwritten."
-    )
+    names = few_of([*map(str, partitions)])
+    return f"Group {group} already has offsets in {names} of the target. Moving it overwrites them."
 
 
 def is_ahead(group: str, passed: Sequence[OffsetRange]) -> str:
@@ -189,9 +188,12 @@ def _lines(results: Sequence[GroupResult], *, dry_run: bool) -> list[str]:
     text = []
     for result in results:
         group = result.group
-        backlog = count_of(sum(move.backlog or 0 for move in result.partitions), "record")
+        unread = sum(move.backlog or 0 for move in result.partitions)
+        backlog = count_of(unread, "record")
         if result.is_moved_earlier:
             text.append(f"Group {group} was moved by an earlier run, and keeps its offsets in the target.")
+        elif dry_run and not unread:
+            text.append(f"Group {group} has no backlog.")
         elif dry_run:
             partitions = count_of(len(result.partitions), "partition")
             text.append(f"Group {group} has a backlog of up to {backlog} in {partitions}.")

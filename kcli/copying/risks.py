@@ -96,6 +96,7 @@ class Risks:
         request = self._request
         topic = logs[0].topic
         is_compacted = plan.may_be_compacted(self._clusters.target_configs[topic])
+        writes = earlier.round.writes if earlier and earlier.round else {}
         search = DuplicateSearch(
             self._clusters.source,
             self._clusters.target,
@@ -107,6 +108,7 @@ class Risks:
             bar=self._bar,
             own_producers=earlier.history.producer_ids if earlier else frozenset(),
             has_moved_groups=bool(earlier and earlier.history.moved_groups),
+            unconfirmed={tp: write.records for tp, write in writes.items()},
         )
         ranges = [part for part in copy_plan.ranges if request.names[part.topic] == topic]
         findings = search.search(ranges, logs, is_compacted=is_compacted)
@@ -126,12 +128,12 @@ class Risks:
         return findings
 
     @property
-    def missing_options(self) -> str | None:
-        """Advice on the options that the copy needs where kcli cannot ask; None if it has them."""
-        lacks_yes = bool(self._losses) and not self._request.yes
-        if self._duplicates:
-            return render.ALLOW_DUPLICATES_AND_YES if lacks_yes else render.ALLOW_DUPLICATES
-        return render.ADD_YES if lacks_yes else None
+    def missing_options(self) -> str:
+        """The options that the copy still needs to run without a prompt, as a phrase; empty if it has them."""
+        options = [render.ALLOW_DUPLICATES] if self._duplicates else []
+        if self._losses and not self._request.yes:
+            options.append("--yes")
+        return " and ".join(options)
 
     def related_copies(self) -> list[str]:
         """Return lines about the copies on this machine that may have written the duplicates."""
@@ -142,10 +144,11 @@ class Risks:
 
     def confirm_copy(self) -> None:
         """Ask before a copy that can lose or duplicate records. Raises Failure."""
-        if advice := self.missing_options:
+        if options := self.missing_options:
             losses = () if self._request.yes else self._losses
             lines = [*self._duplicates, *losses, *self.related_copies()]
-            self._ask(lines, "Copy anyway?", NOTHING_CHANGED, f"{NOTHING_CHANGED} {advice}")
+            advice = f"{NOTHING_CHANGED} {render.how_to_confirm(options)}"
+            self._prompt_or_fail(lines, "Copy anyway?", NOTHING_CHANGED, advice, options)
 
     def confirm_move(self, text: str, declined: str, advice: str) -> None:
         """Ask before the groups move in spite of a loss that has appeared during the copy. Raises Failure.
@@ -154,13 +157,13 @@ class Risks:
         advice    what to do where kcli cannot ask
         """
         if not self._request.yes:
-            self._ask([text], "Move the groups anyway?", declined, advice)
+            self._prompt_or_fail([text], "Move the groups anyway?", declined, advice, "--yes")
             self.warnings.append(text)
         self.warn(text)
 
-    def _ask(self, lines: Sequence[str], question: str, declined: str, advice: str) -> None:
+    def _prompt_or_fail(self, lines: Sequence[str], question: str, declined: str, advice: str, options: str) -> None:
         """Prompt for what the options have not confirmed. --yes means that nobody is to be asked."""
         prompt = confirmation.required(lines, question, yes=False, where=self._request.target.name)
         if self._request.yes or prompt.lacks_yes:
             raise Failure("\n".join(lines), advice)
-        confirmation.confirm(prompt._replace(declined=declined))
+        confirmation.confirm(prompt._replace(declined=declined, options=options))

@@ -116,8 +116,9 @@ class _CopyRun:
         """Return the report of a dry run, with every risk for which the copy would ask. Raises Failure."""
         copy_plan = copy_plan._replace(warnings=[*copy_plan.warnings, *self._risks.related_copies()])
         text = join_lines((*render.plan_lines(copy_plan, dry_run=True), *copy_plan.warnings))
-        advice = self._risks.missing_options
-        return Report(text, render.data(copy_plan, None), advice=advice and f"{render.NEEDS_CONFIRMATION} {advice}")
+        options = self._risks.missing_options
+        advice = f"{render.NEEDS_CONFIRMATION} {render.how_to_confirm(options)}" if options else None
+        return Report(text, render.data(copy_plan, None), advice=advice)
 
     def _complete_move(
         self, report: Report, state: CopyState, groups: GroupMove, creator: TargetCreator, run_journal: RunJournal

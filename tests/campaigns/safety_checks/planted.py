@@ -395,8 +395,8 @@ KEEPING_DATA = (
     GuardBug(
         name="a-copy-accepts-its-losses",
         file="kcli/copying/risks.py",
-        old="lacks_yes = bool(self._losses) and not self._request.yes",
-        new="lacks_yes = False",
+        old="if self._losses and not self._request.yes:",
+        new="if False:",
         harm="the target's retention deletes the copy",
         tests=(
             "tests/integration/kcli/copying/test_copy.py::test_a_copy_into_a_shorter_retention_needs_a_confirmation",

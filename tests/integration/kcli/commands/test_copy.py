@@ -118,6 +118,7 @@ def test_a_group_without_a_backlog_follows_to_more_partitions(user) -> None:
     user.copy(f"{source} --to-topic {target}")
     produce(user.bootstrap, target, [b"of the new producers"])
     user.commit(source, source, 10, 10)
+    assert f"Group {source} has no backlog.\n" in user.kcli(f"copy {line} --dry-run")[0]
     (group,) = user.copy(line)["groups"]
     assert [row["offset"] for row in group["targetPartitions"]] == user.committed(source, target, 4) == [10, 10, 0, 0]
     produce(user.bootstrap, source, [b"late"])
@@ -431,6 +432,45 @@ def test_a_target_that_is_too_large_to_compare_needs_yes_only_without_a_journal(
     append()
     produce(user.bootstrap, target, VALUES)
     assert copy() == (0, True)
+
+
+@pytest.mark.long
+def test_a_killed_copy_does_not_suspect_its_own_records(cluster, operator, monkeypatch) -> None:
+    monkeypatch.setattr(duplicates, "JOURNAL_LIMIT", duplicates.Limit(bytes=1 << 20, records=0))
+    monkeypatch.setenv("XDG_STATE_HOME", str(operator.home))
+    source, target = operator.topic(VALUES), operator.topic()
+    words = ["copy", source, "--to-topic", target, "-b", cluster.bootstrap]
+    with (
+        cluster.fault("Fetch", topic=target, hold=True) as fault,
+        RunningKcli(*words, XDG_STATE_HOME=str(operator.home)) as running,
+    ):
+        fault.wait()
+        running.process.kill()
+    assert consume(cluster.bootstrap, target)
+    result = in_process.kcli([*words, "--json"], b"", operator.home)
+    data = json.loads(result.stdout)
+    assert (data["resumed"], data["warnings"], data["result"]["records"]) == (True, [], len(VALUES))
+
+
+@pytest.mark.long
+def test_the_prompt_for_duplicates_names_the_option_that_skips_it(user) -> None:
+    source, target = user.topic(VALUES), user.topic()
+    user.copy(f"{source} --to-topic {target}")
+    line = f"-m kcli copy {source} --to-topic {target} --last 1 -b {user.bootstrap}"
+    words = [*IN_TERMINAL_SESSION, sys.executable, *line.split()]
+    environment = {**os.environ, "XDG_STATE_HOME": str(user.home), "CI": "", "COLUMNS": "500"}
+    with (
+        closing(Terminal()) as terminal,
+        open(terminal.theirs, "wb") as screen,
+        subprocess.Popen(words, stdin=screen, stdout=screen, stderr=screen, env=environment) as process,
+    ):
+        try:
+            terminal.shows(b"To skip this prompt, add --allow-duplicates.")
+            terminal.type(b"y\n")
+            assert process.wait(WAIT_S) == 0
+        finally:
+            process.kill()
+    assert len(consume(user.bootstrap, target)) == len(VALUES) + 1
 
 
 @pytest.mark.long

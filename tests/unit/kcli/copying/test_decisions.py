@@ -10,7 +10,7 @@ from kcli.client.consumer.truncation import LogPosition
 from kcli.client.model import ConfigEntry, NewTopic, Partition, Topic, TopicPartition
 from kcli.client.pipeline.decoding import FetchedBatch, own_records
 from kcli.client.producer.partitioner import partitions_by_key
-from kcli.copying import journal, plan, schema_ids
+from kcli.copying import journal, plan, render, schema_ids
 from kcli.copying.comparison import compare
 from kcli.copying.packing import pack, without_first
 from kcli.copying.plan import LeftRecords, Route
@@ -410,3 +410,9 @@ def test_the_configs_that_limit_the_age_of_records(configs, limits) -> None:
 def test_a_route_has_only_the_ranges_of_its_source_that_are_not_empty() -> None:
     ranges = [OffsetRange("a", 0, 0, 5), OffsetRange("a", 1, 5, 5), OffsetRange("other", 0, 0, 5)]
     assert SAME["a"].ranges_among(ranges) == ranges[:1]
+
+
+@pytest.mark.parametrize(("target", "source_name"), [("orders", "its source"), ("purchases", "orders")])
+def test_a_target_with_the_name_of_its_source_is_not_compared_with_itself(target, source_name) -> None:
+    sentence = render.timestamps_restored("orders", target, {"message.timestamp.type": "LogAppendTime"})
+    assert sentence.startswith(f"{target} now has the timestamp configs of {source_name}: ")

@@ -6,6 +6,7 @@ from random import Random
 import pytest
 
 from kcli.client.connection import Connection
+from kcli.client.model import TopicPartition
 from kcli.command_line.second_cluster import NamedCluster
 from kcli.copying import duplicates, render
 from kcli.copying.duplicates import DuplicateSearch, Findings, HashTable, Limit, TargetIndex
@@ -25,14 +26,16 @@ def record(timestamp: int, value: bytes | None = b"v", key: bytes | None = None,
 
 
 def search(
-    originals: Sequence[Record], present: Sequence[Record | bytes], *, is_compacted=False, **options
+    originals: Sequence[Record], present: Sequence[Record | bytes], *, is_compacted=False, own=(), **options
 ) -> Findings:
-    """Each record gets its own batch, and each batch of the source its own fetch."""
+    """Each record gets its own batch, and each batch of the source its own fetch. Producer 7 writes `own` first."""
     with (
         LogCluster({"from": 1, "to": 1}) as cluster,
         opened(cluster, max_partition_fetch_bytes="1") as source,
         opened(cluster) as target,
     ):
+        for sequence, stored in enumerate(own):
+            cluster.logs["to", 0].append(build([stored], producer_id=7, producer_epoch=0, base_sequence=sequence))
         for topic, records in (("from", originals), ("to", present)):
             log = cluster.logs[topic, 0]
             for stored in records:
@@ -81,6 +84,15 @@ def test_with_a_journal_little_of_either_side_is_compared_unless_values_can_be_r
     assert search(originals, originals[9:], has_journal=True) == unknown
     assert search([record(1)], originals, has_journal=True) == unknown
     assert search(originals, originals[9:], has_journal=True, is_compacted=True) == COPIED
+
+
+def test_the_records_of_an_interrupted_run_are_no_reason_to_suspect_duplicates(monkeypatch) -> None:
+    limit = Limit(bytes=1 << 20, records=3)
+    monkeypatch.setattr(duplicates, "JOURNAL_LIMIT", limit)
+    originals = [record(1, b"%d" % number) for number in range(10)]
+    journal = {"has_journal": True, "own_producers": frozenset({7}), "unconfirmed": {TopicPartition("to", 0): 6}}
+    assert search(originals, [], own=originals[:5], **journal) == Findings()
+    assert search(originals, originals[:1], own=originals[:5], **journal) == COPIED
 
 
 def test_a_duplicate_does_not_hide_a_newer_value_after_it() -> None:
