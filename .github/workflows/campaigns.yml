@@ -13,28 +13,36 @@ env:
   KCLI_KERNELS: compiled
 
 jobs:
-  # All parts of `make release-check`, with new seeds. The job `windows` replaces the part that uses Wine.
-  release-check:
-    name: ${{ matrix.parts }}
+  # Each campaign at its full size, with new seeds. The job `windows` replaces the target that uses Wine.
+  campaign:
+    name: ${{ matrix.targets }}
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     strategy:
       fail-fast: false
       matrix:
-        parts:
-          - lint docs demo macos portable browser
-          - tests
-          - last-release guard-mutants
-          - interrupted-changes
-          - degraded-cluster older-versions cluster-states slow-responses
-          - moves
-          - sim
-          - chaos fuzz
-          - conformance
-          - differential
-          - kafka-releases degraded-kafka
-          - calibration bench paced-producer
-          - hosts containers kubernetes
+        include:
+          - targets: thorough
+            variables: PYTEST_OPTIONS="-m 'not campaign' --timeout 360"
+          # `thorough` runs what the imitation of macOS skips, and the job `windows` what `portable` skips.
+          - targets: macos
+            expected_skips: SKIPPED
+          - targets: portable
+            expected_skips: about Windows
+          - targets: last-release guard-mutants
+          - targets: interrupted-changes
+          - targets: degraded-cluster older-versions cluster-states bad-links
+          - targets: moves
+          - targets: sim sim-mutants
+            variables: SEEDS=2000
+          - targets: chaos chaos-jobs
+            variables: SECONDS=540
+          - targets: conformance
+          - targets: differential fuzz
+          - targets: kafka-releases degraded-kafka
+          - targets: calibration bench paced-producer
+            variables: BENCH=--smoke
+          - targets: browser hosts containers kubernetes
     steps:
       # The updates from earlier releases check out their commits.
       - uses: actions/checkout@v7
@@ -54,7 +62,7 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: "26"
-      - if: contains(matrix.parts, 'kubernetes')
+      - if: contains(matrix.targets, 'kubernetes')
         uses: mamba-org/setup-micromamba@v3
       # Ubuntu forbids user namespaces. Without them, the commands of the manual would be skipped.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
@@ -67,14 +75,16 @@ jobs:
           make .venv/bin/.installed
           .venv/bin/pip install gssapi
           chmod o+x "$HOME"
-      - run: >-
+      # With this shell, a pipe fails if make does.
+      - shell: bash
+        run: >-
           sudo env "PATH=$PATH" "JAVA_HOME=$JAVA_HOME" KCLI_KERNELS=compiled
-          make release-check PART='${{ matrix.parts }}' TEST_SEED=${{ github.run_number }}
-      - if: always()
-        uses: actions/upload-artifact@v7
-        with:
-          name: logs of ${{ matrix.parts }}
-          path: build/release-check/*.log
+          make --keep-going ${{ matrix.targets }} ${{ matrix.variables }} TEST_SEED=${{ github.run_number }}
+          2>&1 | tee "$RUNNER_TEMP/campaign.log"
+      - name: Check that nothing else was skipped
+        env:
+          EXPECTED_SKIPS: ${{ matrix.expected_skips }}
+        run: if grep ^SKIPPED "$RUNNER_TEMP/campaign.log" | grep -v "${EXPECTED_SKIPS:-^$}"; then exit 1; fi
 
   # Users get the newest releases of the libraries, not those of constraints.txt.
   newest-libraries:
