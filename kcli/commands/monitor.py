@@ -182,8 +182,11 @@ def _monitored_clusters(connection: Connection, contexts: Sequence[str]) -> list
     name = connecting.chosen_context() or (connection.description if connection.route.namespace else connection.named)
     clusters = [MonitoredCluster(name, connection, suggestions.cluster_options(), connect)]
     for context in dict.fromkeys(contexts):
-        other_connection = target.connection(None, None, context=context)
-        clusters.append(MonitoredCluster(context, other_connection, ("--context", context), connect))
+        if context == connection.context:
+            clusters[0] = clusters[0]._replace(name=context)
+        else:
+            other_connection = target.connection(None, None, context=context)
+            clusters.append(MonitoredCluster(context, other_connection, ("--context", context), connect))
     return clusters
 
 

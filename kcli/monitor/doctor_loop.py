@@ -59,7 +59,7 @@ class SnapshotMemory:
 class DoctorLoop:
     """Runs the checks of kcli doctor repeatedly, in a dedicated thread.
 
-    result    the last run's result, replaced atomically; None until the first run ends
+    result    the last run's result, replaced atomically; None until a run ends, and again once it is outdated
     snapshot  the last snapshot in which a broker responded
     error     why the last run failed; None if it succeeded
     resets    the offset resets that polling has detected, replaced atomically
@@ -72,32 +72,49 @@ class DoctorLoop:
         self.resets = Resets()
         self._take_snapshot = take_snapshot
         self._memory = SnapshotMemory()
+        self._discard_count = 0
+        self._result_lock = threading.Lock()
         self._run_requested = threading.Event()
         self._is_urgent = threading.Event()
         self._stopped = threading.Event()
 
-    def run(self) -> None:
+    def run(self, on_snapshot: Callable[[Snapshot], None] | None = None) -> None:
+        """Run the checks until `stop`. `on_snapshot` is called with each snapshot, before its findings are shown."""
         while not self._stopped.is_set():
             self._run_requested.clear()
             self._is_urgent.clear()
-            self.run_once()
+            self.run_once(on_snapshot)
             if not self._stopped.is_set() and not self._is_urgent.wait(MIN_INTERVAL_S):
                 self._run_requested.wait(INTERVAL_S - MIN_INTERVAL_S)
 
-    def run_once(self) -> None:
+    def run_once(self, on_snapshot: Callable[[Snapshot], None] | None = None) -> None:
         memory = self._memory
+        discard_count = self._discard_count
         try:
             snapshot = self._take_snapshot(memory.earlier_snapshots(time.monotonic_ns() // 1_000_000, self.resets))
         except Failure as failure:  # the brokers went down between two requests: the next run reports why
-            self.result = self.result and self.result._replace(unknown=(f"{failure}",))
+            with self._result_lock:
+                self.result = self.result and self.result._replace(unknown=(f"{failure}",))
             self.error = failure
             return
+        if on_snapshot:
+            on_snapshot(snapshot)
         if memory is not self._memory:  # the snapshot may be of the previous cluster
             return
         self.error = None
-        self.result = run_checks(snapshot)
+        result = run_checks(snapshot)
         self.snapshot = snapshot if snapshot.cluster else self.snapshot
         memory.add(snapshot)
+        with self._result_lock:
+            if discard_count == self._discard_count:
+                self.result = result
+
+    def discard_findings(self) -> None:
+        """Withdraw the findings, and those of a run in progress, because they are outdated. Rerun the checks now."""
+        with self._result_lock:
+            self._discard_count += 1
+            self.result = None
+        self.run_now()
 
     def start_over(self) -> None:
         """Discard all snapshots and findings, because the cluster was replaced, and rerun the checks soon."""
@@ -111,7 +128,7 @@ class DoctorLoop:
         self._run_requested.set()
 
     def run_now(self) -> None:
-        """Run the checks without any pause, because the user has made a change and looks at its effect."""
+        """Run the checks without any pause, because the user may be looking at findings that have ended."""
         self._is_urgent.set()
         self._run_requested.set()
 

@@ -5,10 +5,11 @@ from collections.abc import Iterable, Sequence
 from starlette.datastructures import QueryParams
 from starlette.responses import PlainTextResponse, Response
 
+from kcli.client.model import Topic
 from kcli.client.model.groups import GroupLag
 from kcli.clock import wall_clock_ms
 from kcli.doctor.model import Snapshot
-from kcli.monitor import exporter, health_summary, json_output
+from kcli.monitor import exporter, health_summary, json_output, rates
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.balance_rows import balance_rows
 from kcli.monitor.cluster_queries import ClusterQueries, NotFound
@@ -20,7 +21,7 @@ from kcli.monitor.json_output import Row, failure_row
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.samples import GROUP, LAG, Sample, Series
-from kcli.monitor.state import ClusterState
+from kcli.monitor.state import ClusterState, DoctorResult
 from kcli.text import shell_commands
 from kcli.text.spelling import did_you_mean, similar_topics
 
@@ -52,6 +53,12 @@ class Endpoints:
     def command_line(self, *words: str) -> str:
         return shell_commands.line(words, self._cluster.cluster_options)
 
+    def version(self, query: Fields) -> Row:
+        """Return a value that changes whenever there is something new to show. The page asks for it often."""
+        poll_loop = self.poll_loop
+        result = poll_loop.doctor_loop.result
+        return {"version": f"{poll_loop.poll_count} {result and result.at_ms} {poll_loop.error is None}"}
+
     def overview(self, query: Fields) -> Row:
         status = self.poll_loop.status
         state = self.poll_loop.current_state()
@@ -63,9 +70,9 @@ class Endpoints:
         return {
             **json_output.overview(state, doctor_result, self._cluster.cluster_options),
             "brokers": json_output.brokers(state),
-            "worst": self._group_rows(lagging[: json_output.OVERVIEW_GROUPS], state),
+            "worst": self._group_rows(lagging[: json_output.OVERVIEW_GROUPS], self._earlier_sample(state)),
             "changes": json_output.changes(history.changes(state.poll.at_ms - HOUR) if history else ()),
-            **self.findings(query),
+            **self._findings(doctor_result),
             "outage": health_summary.outage(state),
             "unknown": [*json_output.error_lines(state.poll), *(doctor_result.unknown if doctor_result else ())],
             "tookMs": state.poll.took_ms,
@@ -78,7 +85,9 @@ class Endpoints:
 
     def findings(self, query: Fields) -> Row:
         """The findings of the checks, which exist even if no poll has succeeded."""
-        result = self.poll_loop.doctor_loop.result
+        return self._findings(self.poll_loop.doctor_loop.result)
+
+    def _findings(self, result: DoctorResult | None) -> Row:
         cluster_options = self._cluster.cluster_options
         findings = result.findings if result else ()
         return {
@@ -112,14 +121,32 @@ class Endpoints:
         topic = next((topic for topic in state.poll.topics if topic.name == name), None)
         if topic is None:
             raise NotFound(f"There is no topic {name}", similar_topics(name, state.topics))
-        return json_output.topic_details(topic, state, self._earlier_sample(state), self._cluster.cluster_options)
+        return {
+            **json_output.topic_details(topic, state, self._cluster.cluster_options),
+            **self._consumers(topic, state),
+        }
+
+    def _consumers(self, topic: Topic, state: ClusterState) -> Row:
+        """Return the groups of a topic, with their figures in that topic only."""
+        lags = rates.lags_in_topic(state, topic.name)
+        # The history has only the totals of groups, which give no trend for one of several topics.
+        totals = {group.group: group for group in state.groups}
+        partial = {
+            Series(GROUP, lag.group, LAG)
+            for lag in lags
+            if len(lag.partitions or ()) < len(totals[lag.group].partitions or ())
+        }
+        earlier = {series: value for series, value in self._earlier_sample(state).items() if series not in partial}
+        groups = self.queries.groups_of(topic, state.poll)
+        polled = {lag.group for lag in lags}
+        unpolled = [json_output.unpolled_group_row(group) for group in groups.groups if group.id not in polled]
+        return {"groups": [*self._group_rows(lags, earlier), *unpolled], "groupsAreAll": groups.is_complete}
 
     def groups(self, query: QueryParams) -> Row:
         state = self.poll_loop.current_state()
-        return _page(self._group_rows(state.groups, state), "group", query)
+        return _page(self._group_rows(state.groups, self._earlier_sample(state)), "group", query)
 
-    def _group_rows(self, groups: Iterable[GroupLag], state: ClusterState) -> list[Row]:
-        earlier = self._earlier_sample(state)
+    def _group_rows(self, groups: Iterable[GroupLag], earlier: Sample) -> list[Row]:
         cluster_options = self._cluster.cluster_options
         stuck = json_output.stuck_by_group(self.poll_loop.doctor_loop.snapshot)
         return [
@@ -169,7 +196,7 @@ class Endpoints:
 
     def moves(self, query: QueryParams) -> Row:
         """Return the partition reassignments in progress as JSON."""
-        return json_output.moves(self.poll_loop.current_state().poll)
+        return json_output.moves(self.poll_loop.current_state().poll, self._cluster.cluster_options)
 
     def metrics(self) -> Response:
         """Return the Prometheus metrics, or status 503 while the cluster is unreachable."""

@@ -4,10 +4,11 @@ A web page that the user visits can send requests to localhost, even under its o
 machine (DNS rebinding). So the Host header is checked, as are the Sec-Fetch headers that identify a request's origin.
 """
 
+import html
 import ipaddress
 from collections.abc import Collection, Mapping
 
-from starlette.datastructures import Headers, MutableHeaders
+from starlette.datastructures import Headers, MutableHeaders, QueryParams
 from starlette.responses import HTMLResponse, PlainTextResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
@@ -26,6 +27,7 @@ SECURITY_HEADERS = {
     "cache-control": "no-store",
 }
 HOME = "/"  # the only path that other web pages may link to
+SIGN_IN = "/api/sign-in"  # browsers send the password that it accepts to all paths of its directory
 
 
 def is_loopback(host: str) -> bool:
@@ -82,18 +84,22 @@ class Guard:
             scope["user"] = await self._passwords.user(headers.get("authorization", ""))
         except TooManyPasswordChecks:
             return PlainTextResponse("Too many passwords are being checked. Try again.\n", 429, {"retry-after": "1"})
-        return None if scope["user"] else password_request()
+        return None if scope["user"] else password_request(scope)
 
 
-def password_request(link: str | None = None) -> Response:
+def password_request(scope: Scope) -> Response:
     """Return the 401 response that makes a browser prompt for a user name and password.
 
-    link  HTML for a user who cancels the prompt
+    SIGN_IN has a realm of its own, so that a browser keeps the viewer's password if the user cancels the prompt.
     """
-    challenge = {"www-authenticate": 'Basic realm="kcli monitor", charset="UTF-8"'}
     message = "Your name and a password are required."
-    if link is None:
-        return PlainTextResponse(f"{message}\n", 401, challenge)
-    return HTMLResponse(
-        f'<!doctype html><html lang="en"><title>kcli monitor</title><p>{message} {link}</p>\n', 401, challenge
-    )
+    if scope["path"] != SIGN_IN:
+        return PlainTextResponse(f"{message}\n", 401, _challenge("kcli monitor"))
+    home = html.escape(f"{HOME}?{QueryParams(scope['query_string'])}".removesuffix("?"))
+    link = f'<a href="{home}">Go back to the monitor</a>'
+    page = f'<!doctype html><html lang="en"><title>kcli monitor</title><p>{message} {link}</p>\n'
+    return HTMLResponse(page, 401, _challenge("kcli monitor, editors"))
+
+
+def _challenge(realm: str) -> dict[str, str]:
+    return {"www-authenticate": f'Basic realm="{realm}", charset="UTF-8"'}

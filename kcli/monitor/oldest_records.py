@@ -6,6 +6,7 @@ from itertools import chain, zip_longest
 from kcli.client.admin import Admin
 from kcli.client.model import TopicPartition
 from kcli.client.model.offsets import Lookup, Place
+from kcli.errors import Unreachable
 from kcli.groups import unread_records
 from kcli.groups.plan.unread_records import KnownLog, LogPiece, is_plausible
 from kcli.monitor import stalls
@@ -68,7 +69,7 @@ class OldestRecords:
     def read(self, poll: Poll, most_lagging: Iterable[Place]) -> dict[TopicPartition, list[LogPiece]]:
         """Return the pieces at these offsets and at those of stalled partitions, in ascending order.
 
-        If a fetch fails, its piece is missing. Raises Failure if no leader responds.
+        If a fetch fails, its piece is missing.
         """
         self.positions = stalls.track_positions(self.positions, poll)
         places = self._with_stalls({*most_lagging}, poll)
@@ -119,8 +120,11 @@ class OldestRecords:
         by_partition: dict[TopicPartition, list[int]] = {}
         for partition, offset in sorted({(partition, offset) for (partition, _), offset in offsets.items()}):
             by_partition.setdefault(partition, []).append(offset)
-        self._failed.update(offsets)  # first, so that a leader that ignores fetches does not fail every poll
-        fetched = unread_records.read_pieces(self._admin, by_partition, {})
+        self._failed.update(offsets)
+        try:
+            fetched = unread_records.read_pieces(self._admin, by_partition, {})
+        except Unreachable:  # these ages are unknown, but the rest of the poll is valid
+            return
         for (partition, start), offset in offsets.items():
             if piece := KnownLog(0, 0, fetched[partition]).piece(offset):
                 self._pieces[partition, start] = LogPiece(start, piece.batches)

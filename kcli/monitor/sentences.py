@@ -1,8 +1,17 @@
 """Sentences in which the monitor's page highlights resource names. Does no I/O."""
 
+import sys
+from contextlib import AbstractContextManager
+
 from kcli.report import printable
+from kcli.text.tables import on_terminal
 
 MARK = "\0"  # a name cannot contain it once it is printable
+
+
+def for_people() -> AbstractContextManager[None]:
+    """Write figures as on a terminal within the block: "1d", where a pipe gets "1d 0h". No line is wrapped."""
+    return on_terminal(sys.maxsize)
 
 
 def marked(name: str) -> str:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from kcli.client.model.groups import GroupLag
 from kcli.doctor import render as doctor
 from kcli.groups.render import lag
-from kcli.monitor import health_summary, rates
+from kcli.monitor import health_summary, rates, sentences
 from kcli.monitor.rates import total
 from kcli.monitor.state import ClusterState, DoctorResult, Poll
 from kcli.monitor.traffic import TrafficRates
@@ -97,7 +97,7 @@ def wrapped(lines: Sequence[str], window: Window) -> list[str]:
 def groups_table(groups: Iterable[GroupLag], width: int | None) -> list[str]:
     """Return the table of `kcli lag` with one line for each group, so that a cursor can select it."""
     columns = [column for column in lag.GROUPS.columns if column.is_default]
-    with on_terminal(None):
+    with sentences.for_people() if width else on_terminal(None):
         rows = [[column.name.upper() for column in columns]]
         rows += [[printable(column.cell(group)) for column in columns] for group in groups]
         if width:

@@ -207,19 +207,70 @@ def test_viewer_cannot_make_changes_and_editor_changes_are_audited(browser, clus
             MonitorPage(page).press("Create topic")
             expect(page.get_by_role("dialog")).to_contain_text("The viewer role cannot make changes.")
             assert page.request.post(f"{url}api/run", data={"form": "create-topic", "topic": "bobs"}).status == 403
-            assert '<a href="/?cluster=x">' in page.request.get(f"{url}sign-in?cluster=x").text()
+            assert '<a href="/?cluster=x">' in page.request.get(f"{url}api/sign-in?cluster=x").text()
             page.route("**/api/session*", lambda route: route.fulfill(status=401, body="A password is required."))
             expect(page.get_by_role("button", name="Reload")).to_be_attached()
         with open_tab(browser, f"{url}#/topics", http_credentials={"username": "ann", "password": "touch"}) as page:
             expect(page.get_by_role("banner")).to_contain_text("ann")
             MonitorPage(page).change("Create topic", {"Name": "anns"})
             address = f"?cluster={quote(cluster.options[1], safe='')}#/groups"
-            page.goto(f"{url}sign-in{address}")
+            page.goto(f"{url}api/sign-in{address}")
             expect(page).to_have_url(url + address)
             page.goto(f"{url}?cluster=nope")
             MonitorPage(page).shows("This monitor does not show a cluster nope.")
     lines = map(json.loads, (tmp_path / "kcli-kafka/monitor/audit.jsonl").read_text().splitlines())
     assert [(line["user"], line["event"]) for line in lines] == [("ann", "started"), ("ann", "done")]
+
+
+def test_a_viewer_stays_signed_in_after_cancelling_and_can_become_an_editor(browser, cluster, tmp_path) -> None:
+    passwords = tmp_path / "passwords"
+    passwords.write_text(f"{hash_password('look', 'viewer')}\n{hash_password('touch', 'editor')}\n")
+    # The user's answer to each prompt of the browser. None cancels it.
+    answers = [("bob", "look"), None, ("ann", "wrong"), ("ann", "touch")]
+
+    def answer_prompt(event: dict) -> None:
+        response = {"response": "CancelAuth"}
+        if answer := answers and answers.pop(0):
+            response = {"response": "ProvideCredentials", "username": answer[0], "password": answer[1]}
+        devtools.send("Fetch.continueWithAuth", {"requestId": event["requestId"], "authChallengeResponse": response})
+
+    options = ("--allow-changes", "--password-file", str(passwords), *cluster.options)
+    with running_monitor(tmp_path, *options) as url, browser.new_context() as context:
+        page = context.new_page()
+        devtools = context.new_cdp_session(page)
+        devtools.on("Fetch.authRequired", answer_prompt)
+        devtools.on(
+            "Fetch.requestPaused",
+            lambda event: devtools.send("Fetch.continueRequest", {"requestId": event["requestId"]}),
+        )
+        devtools.send("Fetch.enable", {"handleAuthRequests": True})
+        page.goto(url)
+        page.get_by_role("link", name="Sign in as editor").click()
+        page.get_by_role("link", name="Go back to the monitor").click()
+        expect(page.get_by_role("banner")).to_contain_text("bob read-only")
+        page.get_by_role("link", name="Sign in as editor").click()
+        expect(page.get_by_role("banner")).to_contain_text("ann")
+        page.reload()
+        expect(page.get_by_role("banner")).to_contain_text("ann")
+        assert answers == []
+        devtools.send("Fetch.disable")
+
+
+def test_each_context_is_listed_once_and_has_a_color_of_its_own(browser, cluster, tmp_path) -> None:
+    names = ("a", "h", "prod-east", "prod-west")  # the first two names lead to the same color
+    for name in names:
+        line = [sys.executable, "-m", "kcli", "context", "set", name, "--bootstrap-server", cluster.bootstrap]
+        subprocess.run(line, env={"HOME": str(tmp_path)}, check=True, capture_output=True)
+    subprocess.run([*line[:4], "use", "a"], env={"HOME": str(tmp_path)}, check=True, capture_output=True)
+    with running_monitor(tmp_path, *(f"--also={name}" for name in names)) as url, open_tab(browser, url) as page:
+        menu = page.get_by_label("Cluster", exact=True)
+        expect(menu.locator("option")).to_have_text(names)
+        hues = set()
+        for name in names:
+            page.goto(f"{url}?cluster={name}")
+            expect(menu).to_have_value(name)
+            hues.add(page.evaluate("document.documentElement.style.getPropertyValue('--cluster-hue')"))
+        assert len(hues) == len(names)
 
 
 @pytest.mark.parametrize("theme", ["light", "dark"])

@@ -159,7 +159,7 @@ def _lagging_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
     lag += "{behind}." if since_ms is not None else "more than {behind}."
     older = _same_group(group, snapshot, snapshot.earlier.older)
     watch_lag = ("lag", "--group", group.group, "--interval", "10")
-    if older and older.committed != group.committed:  # consumers that are not members may commit, too
+    if older and _has_advanced(group, older):  # consumers that are not members may commit, too
         message = f"Group {{group}} has {lag}"
         return Finding(
             check="groups",
@@ -180,7 +180,7 @@ def _lagging_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
             advice="Start its consumers. To see its offsets:",
             commands=(command,),
         )
-    if older:
+    if older and older.committed == group.committed:
         message = f"Group {{group}} is making no progress and has {lag}"
         advice = "Its members are not committing offsets. Check their logs. To list them:"
         return Finding(
@@ -200,6 +200,13 @@ def _lagging_group(group: GroupProgress, snapshot: Snapshot) -> Finding:
         advice="To see whether it is catching up:",
         commands=(watch_lag,),
     )
+
+
+def _has_advanced(group: GroupProgress, older: GroupProgress) -> bool:
+    """Return whether a group's offsets have moved forward. An offset that was rewound, lost or found is no progress."""
+    partitions = group.committed.keys() & older.committed.keys()
+    steps = [group.committed[partition] - older.committed[partition] for partition in partitions]
+    return any(steps) and min(steps) >= 0
 
 
 def _describe_members(group: GroupProgress) -> tuple[str, ...]:

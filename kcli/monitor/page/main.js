@@ -29,7 +29,8 @@ import { topics } from "./views/topics.js";
 // and `isLocal`, as `markFreshness` takes it.
 const VIEWS = new Map(Object.entries({ "": overview, topics, topic, records, "dead-letters": deadLetters, groups, group, brokers, broker, cluster, security, sql, changes, alerts, moves: cluster }));
 const MENU_ENTRY = { topic: "topics", records: "topics", "dead-letters": "topics", group: "groups", broker: "brokers", moves: "cluster" };
-const RETRY_S = 1; // until the first poll has ended
+const WATCH_MS = 500; // between two requests for the version of the monitor's data
+const RETRY_MS = 1000; // after a request has failed
 const NOT_FOUND = 404;
 const LASTING_ERRORS = [401, 403, NOT_FOUND, 409]; // of the overview: the page lacks the password or the key, or is for another cluster
 const byId = (id) => document.getElementById(id);
@@ -65,16 +66,16 @@ const missing = (message) => [heading(message), el("a", { href: "#/" }, "Go to t
 async function refresh() {
   clearTimeout(timer);
   const thisRefresh = ++refreshCount;
-  let waitS = RETRY_S;
+  let version = null;
   let state = null;
   try {
+    ({ version } = await getJson("version")); // first, so that no later poll is missed
     await refreshSession();
     state = await getJson("overview");
     if (thisRefresh !== refreshCount) return;
     pinCluster("id", state.clusterId);
     hasState = true;
     if (replacedBy === "findings") return showView();
-    waitS = state.intervalSeconds;
     showStatus(state);
     setAnswers({ monitorAnswers: true, clusterAnswers: !state.trouble });
     const earlierNodes = nodes;
@@ -89,8 +90,21 @@ async function refresh() {
     if (!state && LASTING_ERRORS.includes(error.status)) return showDeadEnd(error);
     if (error instanceof RequestError) await showFailure(error);
     else reportError(error);
+    if (!state) version = null;
   }
-  if (thisRefresh === refreshCount && !document.hidden) timer = setTimeout(refresh, 1000 * Math.max(RETRY_S, waitS));
+  watch(version, thisRefresh);
+}
+
+// Refreshes when the monitor has other data than `shownVersion`, which is null if it has no overview.
+// A request that waits for them would hold one of the six connections that all tabs share.
+function watch(shownVersion, thisRefresh) {
+  if (thisRefresh !== refreshCount || document.hidden) return;
+  const check = async () => {
+    const isCurrent = await getJson("version").then(({ version }) => version === shownVersion, () => false);
+    if (isCurrent) watch(shownVersion, thisRefresh);
+    else if (thisRefresh === refreshCount) refresh();
+  };
+  timer = setTimeout(check, shownVersion === null ? RETRY_MS : WATCH_MS);
 }
 
 // Asking again would not help.
@@ -147,9 +161,20 @@ function showError(text) {
 }
 
 // Each cluster has a colour that follows from its name, so that two tabs are not confused. Red is for production.
-function hueOf(name) {
-  if (/^prod/i.test(name)) return 0;
-  return 60 + 40 * [...name].reduce((sum, character) => (31 * sum + character.codePointAt(0)) % 7, 0);
+const PRODUCTION_HUES = [0, 330, 25];
+const OTHER_HUES = [60, 100, 140, 180, 220, 260, 300];
+
+function preferredHues(title) {
+  if (/^prod/i.test(title)) return PRODUCTION_HUES;
+  const first = [...title].reduce((sum, character) => (31 * sum + character.codePointAt(0)) % OTHER_HUES.length, 0);
+  return [...OTHER_HUES.slice(first), ...OTHER_HUES.slice(0, first)];
+}
+
+// The hue of each cluster. If an earlier cluster has taken it, a cluster gets the next free one.
+function huesOf(clusters) {
+  const hues = [];
+  for (const preferred of clusters.map(({ title }) => preferredHues(title))) hues.push(preferred.find((hue) => !hues.includes(hue)) ?? preferred[0]);
+  return hues;
 }
 
 // Keys also change a closed menu, so a choice that they have made needs Enter.
@@ -168,17 +193,17 @@ function clusterMenu(clusters) {
   return menu;
 }
 
-const keepView = ({ target }) => (target.href = `/sign-in${location.search}${location.hash}`);
+const keepView = ({ target }) => (target.href = `/api/sign-in${location.search}${location.hash}`);
 
 // The cluster, with a menu if the monitor shows several, and what the user may do.
 function showSession() {
   const { clusters, user, readOnly, mark, canSignIn } = session;
-  document.documentElement.style.setProperty("--cluster-hue", hueOf(shownCluster().title));
+  document.documentElement.style.setProperty("--cluster-hue", huesOf(clusters)[clusters.indexOf(shownCluster())]);
   byId("session").replaceChildren(
     clusters.length > 1 ? clusterMenu(clusters) : el("b", { class: "cluster", title: clusters[0].description }, clusters[0].title),
     mark ? el("b", { class: `mark ${mark.level}`, title: mark.level === "protected" ? "Changes need the name of the context." : failureText(readOnly) }, mark.level) : "",
     el("span", { title: readOnly && failureText(readOnly) }, user?.name, " ", readOnly && mark?.level !== "read-only" && badge("neutral", "read-only")),
-    canSignIn ? el("a", { href: "/sign-in", onclick: keepView }, "Sign in as editor") : "",
+    canSignIn ? el("a", { href: "/api/sign-in", onclick: keepView }, "Sign in as editor") : "",
   );
 }
 

@@ -13,12 +13,14 @@ const MIN_RANGE_MS = 300000; // so that a short history fills the chart
 const DAY_S = 86400;
 const WHOLE_STEPS = Array.from({ length: 18 }, (_, power) => [1, 2, 5].map((step) => step * 10 ** power)).flat(); // there is no half byte
 const DURATION_STEPS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, ...WHOLE_STEPS.map((days) => days * DAY_S)];
+const LOWER_BOUND = "≥";
 const COLORS = ["--first", "--second", "--third"];
 
 const hours = () => SPANS.find(([spanHours]) => String(spanHours) === parameter("hours"))?.[0] ?? 1;
 
 // The charts of a cluster, topic, group or broker, with buttons that choose their time span.
 // charts: {title, format, series: [[label, measure]], showIf: a function of what `draw` gets}.
+// A series with the label "≥" has the lower bounds of the series before it. It is hidden while it is empty.
 export function chartRow(kind, name, charts) {
   const figures = charts.map((definition) => ({ ...definition, ...chart(kind, name, definition) }));
   const buttons = el("div", { class: "switch", role: "group", "aria-label": "Time span of the charts" });
@@ -53,6 +55,9 @@ function chart(kind, name, { title, series, format, showIf }) {
       plot.setScale("x", range);
       if (!plotElement.matches(":hover") && data[0].length) plot.setLegend({ idx: data[0].length - 1 });
     } else if (plotElement.isConnected) plot = createPlot(plotElement, series, data, range, format);
+    plot?.root.querySelectorAll(".u-series").forEach((legend, index) => {
+      legend.hidden = series[index - 1]?.[0] === LOWER_BOUND && data[index].every((value) => value === null);
+    });
   }
   return { root, draw };
 }
@@ -72,7 +77,7 @@ function createPlot(root, series, data, range, format) {
         ...series.map(([label], index) => ({
           label,
           stroke: color(COLORS[index]),
-          fill: series.length === 1 ? `${color(COLORS[index])}22` : undefined,
+          fill: series.filter(([other]) => other !== LOWER_BOUND).length === 1 ? `${color(COLORS[index])}22` : undefined,
           width: 1.5,
           points: { show: data[0].length < 3 },
           value: (_, value) => format(value),

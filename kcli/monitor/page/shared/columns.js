@@ -10,6 +10,8 @@ const TRENDS = { growing: ["critical", "↗ growing"], shrinking: ["good", "↘ 
 
 const trend = (row) => (row.trend && !row.keepsUp && (row.lag || row.trend !== "steady") ? badge(...TRENDS[row.trend]) : "");
 export const lagText = (row) => atLeast(formatCount(row.lag), row.lagIsAll);
+export const behindText = (row) => atLeast(formatDuration(row.lagSeconds), row.lagSecondsIsAll);
+export const recordsInText = (row, format = formatRate) => atLeast(format(row.recordsInPerSecond), row.recordsInIsAll);
 export const catchUpTime = (row) => {
   if (row.stuck) return badge("critical", "never");
   return row.keepsUp ? "keeps up" : formatDuration(row.catchUpSeconds);
@@ -24,13 +26,13 @@ function stuckBadge({ stuckAt = [] }) {
 export const groupsGap = (state) => (state.totals.groups === null ? "A coordinator does not respond: groups may be missing, and their lag is unknown." : null);
 
 export const GROUP_COLUMNS = [
-  { title: "Group", field: "group", cell: (row) => [link("group", row.group), stuckBadge(row)] },
+  { title: "Group", field: "group", cell: (row) => [row.isPolled === false ? row.group : link("group", row.group), stuckBadge(row)] },
   { title: "State", field: "state", wide: true },
   numberColumn("Members", "members", formatCount, WIDE),
   { title: "Lag", field: "lag", cell: lagText, number: true, about: "Records not yet consumed" },
-  numberColumn("Behind", "lagSeconds", formatDuration, { about: "The age of the oldest unconsumed record" }),
+  { title: "Behind", field: "lagSeconds", cell: behindText, number: true, about: "The age of the oldest unconsumed record" },
   { title: "Trend", field: "trend", cell: trend, about: "Over ten minutes" },
-  { ...numberColumn("In /s", "recordsInPerSecond", formatRate, WIDE), cell: (row) => atLeast(formatRate(row.recordsInPerSecond), row.lagIsAll) },
+  { title: "In /s", field: "recordsInPerSecond", cell: recordsInText, number: true, wide: true },
   numberColumn("Out /s", "recordsOutPerSecond", formatRate, WIDE),
   { title: "Caught up in", field: "catchUpSeconds", cell: catchUpTime, number: true, wide: true },
 ];

@@ -40,7 +40,7 @@ export const formatTraffic = (row, field) =>
 
 export const formatDuration = (seconds) =>
   ifKnown(seconds, (duration) => {
-    if (duration < 60) return `${duration > 0 && duration < 10 ? duration.toFixed(1) : Math.round(duration)} s`;
+    if (duration < 60) return `${duration < 10 && duration % 1 ? duration.toFixed(1) : Math.round(duration)} s`;
     const index = TIME_UNITS.findIndex(([size]) => duration >= size);
     const [[size, unit], [nextSize, nextUnit]] = [TIME_UNITS[index], TIME_UNITS[index + 1]];
     const rest = Math.floor((duration % size) / nextSize);

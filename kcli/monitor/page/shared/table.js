@@ -13,6 +13,7 @@ const isKnown = (value) => value !== null && value !== undefined;
 // A column has a `title`, and:
 //   field     of the row; the column can be sorted by it
 //   cell      a function of the row; by default the field is shown, by `format` if there is one
+//   compare   orders two known values of the field; by default as numbers or as text
 //   number    aligned to the right, and sorted downwards first
 //   wide      hidden on small screens
 //   optional  hidden unless a row has a value in its field
@@ -96,7 +97,7 @@ export class Table {
     this.filter.hidden &&= rows.length < FILTER_FROM && !query.find;
     const words = query.find.toLowerCase().split(/\s+/).filter(Boolean);
     const matching = words.length ? rows.filter((row) => hasWords(row, words)) : [...rows];
-    if (query.sort) matching.sort(comparison(query));
+    if (query.sort) matching.sort(comparison(query, this.columns.find(({ field }) => field === query.sort)?.compare));
     const from = query.from < matching.length ? query.from : 0;
     this.showPage(matching.slice(from, from + this.pageSize), matching.length, { ...query, from });
   }
@@ -170,9 +171,11 @@ function hasWords(row, words) {
   return words.every((word) => text.includes(word));
 }
 
+const compareValues = (left, right) => (typeof left === "number" ? left - right : COLLATOR.compare(String(left), String(right)));
+
 // Unknown values come last in both directions.
-const comparison = ({ sort, down }) => ({ [sort]: left }, { [sort]: right }) => {
+const comparison = ({ sort, down }, compare = compareValues) => ({ [sort]: left }, { [sort]: right }) => {
   if (!isKnown(left) || !isKnown(right)) return isKnown(right) - isKnown(left);
-  const order = typeof left === "number" ? left - right : COLLATOR.compare(String(left), String(right));
+  const order = compare(left, right);
   return down ? -order : order;
 };

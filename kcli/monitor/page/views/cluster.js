@@ -4,7 +4,7 @@ import { el, show } from "../shared/dom.js";
 import { countOf, formatBytes, formatCount, formatPercent, formatTime } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
-import { badge, heading, link, note, rowButton } from "../shared/widgets.js";
+import { badge, commandLine, heading, link, note, rowButton } from "../shared/widgets.js";
 
 const ids = (brokers) => brokers.join(", ") || "–";
 const progress = (share) => [share !== null && el("progress", { value: share, "aria-hidden": "true" }), " ", formatPercent(share)];
@@ -17,6 +17,11 @@ const MOVE_COLUMNS = [
   numberColumn("Size", "bytes", formatBytes, { wide: true }),
   numberColumn("Copied", "progress", progress),
 ];
+
+function cordonNotice({ broker, directory, line }) {
+  const subject = directory === null ? `Broker ${broker}` : `Directory ${directory} of broker ${broker}`;
+  return [el("p", { class: "notice" }, `${subject} is cordoned, so it gets no new replicas. To remove the cordon, undo its drain in Changes, or run:`), commandLine(line)];
+}
 
 const controllerRole = (row) => {
   if (row.isLeader) return badge("good", "active");
@@ -85,11 +90,11 @@ export function cluster(root) {
     show(identity, "Its id is ", el("b", { class: "name" }, state.clusterId ?? "unknown"), ".");
     showQuorum(quorum, state);
     show(quorum.footer, state.quorum && note(`Epoch ${formatCount(state.quorum.epoch)}, metadata up to offset ${formatCount(state.quorum.highWatermark)}.`));
-    const { moves: rows, total } = await getJson("moves");
+    const { moves: rows, total, cordons } = await getJson("moves");
     if (state.trouble && !total) moves.showReason("They are unknown while the cluster does not answer.");
     else if (rows) moves.show(rows);
     else moves.showReason("The cluster does not report them.");
-    show(moves.footer, total > rows?.length && note(`${countOf(total, "partition")} are being reassigned; the first ${formatCount(rows.length)} are listed.`));
+    show(moves.footer, total > rows?.length && note(`${countOf(total, "partition")} are being reassigned; the first ${formatCount(rows.length)} are listed.`), cordons.map(cordonNotice));
     stop.hidden = !total;
   }
   return { update, load: () => features.load("features") };

@@ -2,7 +2,7 @@
 import { addressOf, parameter } from "../shared/address.js";
 import { changeButton } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
-import { catchUpTime, lagText } from "../shared/columns.js";
+import { behindText, catchUpTime, lagText, recordsInText } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { choicesOf } from "../shared/form.js";
 import { atLeast, countOf, formatCount, formatDuration, formatOffset, formatTime, perSecond } from "../shared/format.js";
@@ -11,8 +11,8 @@ import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { commandLine, heading, link, note, terminalLines, tile } from "../shared/widgets.js";
 
 const CHARTS = [
-  { title: "Lag in records", format: formatCount, series: [["lag", "lag"]] },
-  { title: "Lag in time", format: formatDuration, series: [["behind", "seconds behind"]] },
+  { title: "Lag in records", format: formatCount, series: [["lag", "lag"], ["≥", "lag at least"]] },
+  { title: "Lag in time", format: formatDuration, series: [["behind", "seconds behind"], ["≥", "seconds behind at least"]] },
 ];
 
 const unreadLink = ({ topic, partition, committedOffset: offset }) =>
@@ -42,7 +42,7 @@ const PARTITION_COLUMNS = [
   numberColumn("Partition", "partition", String),
   numberColumn("Committed", "committedOffset", formatOffset, { wide: true }),
   numberColumn("End", "logEndOffset", formatOffset, { wide: true }),
-  numberColumn("Lag", "lag"),
+  { title: "Lag", field: "lag", cell: (row) => atLeast(formatCount(row.lag), row.firstLostOffset === undefined), number: true },
   numberColumn("Behind", "lagSeconds", formatDuration, { wide: true }),
   actionColumn((row) => row.lag > 0 && unreadLink(row)),
 ];
@@ -79,8 +79,8 @@ const deletion = (name) => ({
 const tiles = (details) => [
   tile("State", details.state, countOf(details.members, "member")),
   tile("Lag", lagText(details), "records", details.stuck ? "warning" : ""),
-  tile("Behind", formatDuration(details.lagSeconds), details.unreadSince ? `since ${formatTime(details.unreadSince)}` : ""),
-  tile("Consumed", perSecond(details.recordsOutPerSecond), `produced: ${atLeast(perSecond(details.recordsInPerSecond), details.lagIsAll)}`),
+  tile("Behind", behindText(details), details.unreadSince ? `since ${formatTime(details.unreadSince)}${details.lagSecondsIsAll ? "" : " or earlier"}` : ""),
+  tile("Consumed", perSecond(details.recordsOutPerSecond), `produced: ${recordsInText(details, perSecond)}`),
   tile("Caught up in", catchUpTime(details), details.keepsUp ? "" : (details.trend ?? ""), details.stuck ? "critical" : ""),
 ];
 

@@ -1,9 +1,9 @@
 // The overview: the cluster's health with commands that fix problems, its traffic, and the groups that lag the most.
 import { openChange } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
-import { BROKER_COLUMNS, GROUP_COLUMNS, groupsGap } from "../shared/columns.js";
+import { BROKER_COLUMNS, GROUP_COLUMNS, groupsGap, lagText, recordsInText } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
-import { atLeast, countOf, formatBytes, formatCount, formatRate, formatTimeOfDay, formatTraffic, perSecond } from "../shared/format.js";
+import { countOf, formatBytes, formatCount, formatRate, formatTimeOfDay, formatTraffic, perSecond } from "../shared/format.js";
 import { session } from "../shared/requests.js";
 import { Table } from "../shared/table.js";
 import { badge, button, commandLine, note, section, sentence, terminalLines, tile } from "../shared/widgets.js";
@@ -14,7 +14,7 @@ const SMALL_SCREEN = matchMedia("(max-width: 760px)");
 const CHARTS = [
   { title: "Records per second", format: formatRate, series: [["in", "records in"], ["out", "records out"]] },
   { title: "Bytes per second", format: formatBytes, series: [["in", "bytes in"], ["out", "bytes out"]] },
-  { title: "Consumer lag in records", format: formatCount, series: [["lag", "lag"]] },
+  { title: "Consumer lag in records", format: formatCount, series: [["lag", "lag"], ["≥", "lag at least"]] },
 ];
 
 export function overview(root) {
@@ -80,10 +80,10 @@ function tiles({ totals, brokers }) {
     { class: "tiles" },
     tile("Brokers up", `${formatCount(up)} of ${brokers.length}`, "", up < brokers.length ? "critical" : ""),
     tile("Partitions in sync", formatCount(inSync), all, inSync === totals.partitions ? "" : "warning"),
-    tile("Records in", atLeast(perSecond(totals.recordsInPerSecond), totals.recordsInIsAll), formatTraffic(totals, "bytesInPerSecond")),
+    tile("Records in", recordsInText(totals, perSecond), formatTraffic(totals, "bytesInPerSecond")),
     tile("Records out", perSecond(totals.recordsOutPerSecond), formatTraffic(totals, "bytesOutPerSecond")),
     totals.requestsPerSecond !== null && tile("Requests", perSecond(totals.requestsPerSecond), delay(totals.loopDelayMs)),
-    tile("Lag", formatCount(totals.lag), totals.groups === null ? "unknown" : `records, in ${countOf(totals.groups, "group")}`),
+    tile("Lag", lagText(totals), totals.groups === null ? "unknown" : `records, in ${countOf(totals.groups, "group")}`),
   );
 }
 

@@ -13,7 +13,18 @@ const HELP =
   "Each topic is a table with the columns partition, offset, timestamp, key, value and headers. The cluster is in kcli.topics, " +
   "kcli.partitions, kcli.groups, kcli.lag, kcli.brokers, kcli.configs and kcli.acls. " +
   `Times are read and shown in your time zone, ${TIME_ZONE}. Ctrl-Enter runs the query.`;
-const NUMBER = /^-?\d+(\.\d+)?(e[-+]?\d+)?$/;
+const NUMBER = /^(-?\d+)(?:\.(\d+))?(?:e([-+]?\d{1,3}))?$/;
+
+// Compares the texts of two numbers exactly. As doubles, ids above 2^53 would be equal.
+function compareNumbers(...texts) {
+  const numbers = texts.map((text) => {
+    const [, whole, fraction = "", exponent = 0] = NUMBER.exec(text);
+    return { digits: BigInt(whole + fraction), power: Number(exponent) - fraction.length };
+  });
+  const lowestPower = Math.min(...numbers.map(({ power }) => power));
+  const [left, right] = numbers.map(({ digits, power }) => digits * 10n ** BigInt(power - lowestPower));
+  return (left > right) - (left < right);
+}
 
 // Cells are shown as the text that kcli prints, and sorted as numbers if they all are.
 function resultTable({ names, rows }, number, results) {
@@ -22,9 +33,10 @@ function resultTable({ names, rows }, number, results) {
     title,
     field: `column${index}`,
     number: isNumber[index],
+    compare: isNumber[index] ? compareNumbers : undefined,
     cell: ({ texts }) => texts[index] ?? el("i", { class: "quiet" }, "null"),
   }));
-  const sortKeys = (texts) => texts.map((text, index) => [`column${index}`, isNumber[index] && text !== null ? Number(text) : text]);
+  const sortKeys = (texts) => texts.map((text, index) => [`column${index}`, text]);
   const table = new Table(results.length > 1 ? `Result ${number + 1}` : "Result", columns, { id: `result${number || ""}`, pageSize: 100, empty: "No rows." });
   table.show(rows.map((texts) => ({ texts, ...Object.fromEntries(sortKeys(texts)) })));
   return table.root;

@@ -3,9 +3,9 @@ import { aclTable } from "../shared/acls.js";
 import { addressOf, parameter } from "../shared/address.js";
 import { changeButton } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
-import { GROUP_COLUMNS, groupsGap } from "../shared/columns.js";
+import { GROUP_COLUMNS, groupsGap, recordsInText } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
-import { atLeast, countOf, formatBytes, formatCount, formatRate, formatTraffic, indentJson, perSecond } from "../shared/format.js";
+import { countOf, formatBytes, formatCount, formatRate, formatTraffic, indentJson, perSecond } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { sendButton, topicInput } from "../shared/send.js";
 import { settingsTable } from "../shared/settings.js";
@@ -49,7 +49,8 @@ export function topic(root) {
   root.append(groups.root, settings.root, partitions.root, acls.root, section("Schemas", schemas), commands);
 
   async function update(state) {
-    details = { ...(await getJson("topic", { name })), groupsGap: groupsGap(state) };
+    details = await getJson("topic", { name });
+    details.groupsGap = groupsGap(state) ?? (details.groupsAreAll ? null : "Some groups could not be read, so they may be missing.");
     groups.setGap(details.groupsGap);
     show(warning, details.warning && el("p", { class: "notice" }, details.warning));
     show(summary, tiles(details));
@@ -70,7 +71,7 @@ const tiles = (details) => [
   tile("Partitions", formatCount(details.partitions), `${countOf(details.replicationFactor, "replica")} each`),
   tile("Records", formatCount(details.records), "counted in offsets"),
   tile("Size", formatBytes(details.bytes), "of one replica each"),
-  tile("Records in", atLeast(perSecond(details.recordsInPerSecond), details.recordsInIsAll), formatTraffic(details, "bytesInPerSecond")),
+  tile("Records in", recordsInText(details, perSecond), formatTraffic(details, "bytesInPerSecond")),
   details.bytesAreCounted && tile("Out", formatTraffic(details, "bytesOutPerSecond"), "to consumers"),
 ];
 

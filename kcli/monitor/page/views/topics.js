@@ -1,8 +1,9 @@
 // All topics: their health, size and traffic. Internal ones are hidden until the user asks for them.
 import { addressOf, parameter } from "../shared/address.js";
 import { changeButton } from "../shared/change.js";
+import { recordsInText } from "../shared/columns.js";
 import { el } from "../shared/dom.js";
-import { atLeast, formatBytes, formatCount, formatRate, formatTraffic } from "../shared/format.js";
+import { formatBytes, formatCount, formatTraffic } from "../shared/format.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { badge, heading, link } from "../shared/widgets.js";
 
@@ -22,7 +23,7 @@ const COLUMNS = [
   wide("Replicas", "replicationFactor", formatCount, "Of each partition"),
   numberColumn("Records", "records"),
   wide("Size", "bytes", formatBytes, "Of one replica of each partition"),
-  { ...wide("In /s", "recordsInPerSecond"), cell: (row) => atLeast(formatRate(row.recordsInPerSecond), row.recordsInIsAll) },
+  { ...wide("In /s", "recordsInPerSecond"), cell: recordsInText },
   traffic("Bytes in", "bytesInPerSecond"),
   traffic("Bytes out", "bytesOutPerSecond", { optional: true }),
   { ...actionColumn((row) => el("a", { href: addressOf("records", { name: row.topic }), "aria-label": `Records of ${row.topic}` }, "Records")), wide: true },

@@ -115,10 +115,11 @@ def test_a_broker_that_lists_its_disks_but_not_its_groups_is_up(tmp_path):
     assert healthy._replace(failed=failed, disks={1: ()}).alive == (1,)
 
 
+@pytest.mark.parametrize("error", [Unreachable("No broker answers"), BrokerError(ErrorCode.REQUEST_TIMED_OUT)])
 @pytest.mark.parametrize("call", ["list_groups", "describe_groups", "list_group_offsets"])
-def test_brokers_are_up_although_no_coordinator_responds(script, endpoints, call):
+def test_brokers_are_up_although_no_coordinator_responds(script, endpoints, call, error):
     def time_out(*_):
-        raise Unreachable("No broker answers")
+        raise error
 
     setattr(script.world, call, time_out)
     endpoints.poll_loop.run_once()
@@ -128,11 +129,17 @@ def test_brokers_are_up_although_no_coordinator_responds(script, endpoints, call
 
 def test_a_group_has_missed_the_records_that_were_deleted_since_the_last_poll(script, endpoints):
     script("log orders 1 500 900 1700000000000 1000")
+    endpoints.poll_loop.run_once()
     details = endpoints.group({"name": "g"})
+    assert endpoints.groups({})["rows"][0]["lag"] == 405
     assert (details["lag"], [notice[:30] for notice in details["notices"]]) == (405, ["Group g has missed 500 records"])
 
 
 def test_a_group_keeps_the_polled_age_if_its_records_cannot_be_read_again(script, endpoints):
+    script(f"topic wide{' 1:1:1' * 100}")
+    for index in range(100):
+        script(f"log wide {index} 0 2 1700000000000\ncommit g wide {index} 1")
+    endpoints.poll_loop.run_once()
     polled_age = endpoints.poll_loop.current_state().groups[0].lag_ms
     script.world.read_records = lambda places, **_: dict.fromkeys(places, BrokerError(ErrorCode.KAFKA_STORAGE_ERROR))
     assert endpoints.group({"name": "g"})["lagSeconds"] == polled_age / 1000
@@ -145,11 +152,14 @@ def test_the_overview_lists_the_largest_lag_first_and_not_the_oldest(script, end
     assert endpoints.groups({"find": "old "})["total"] == 1
 
 
-def test_an_observer_that_has_stopped_fetching_is_late():
+def test_a_node_that_has_not_fetched_for_some_seconds_is_late():
     def node(node_id, caught_up_ms):
         return QuorumReplica(**dict.fromkeys(QuorumReplica._fields, caught_up_ms) | {"id": node_id})
 
     now_ms = 1_700_000_000_000
-    nodes = {"voters": (node(1, now_ms),), "observers": (node(2, now_ms), node(3, now_ms - 600_000))}
+    nodes = {
+        "voters": (node(1, now_ms), node(2, now_ms - 1_000), node(3, now_ms - 5_000)),
+        "observers": (node(4, now_ms), node(5, now_ms - 5_000)),
+    }
     quorum = Quorum(**dict.fromkeys(Quorum._fields, 1) | nodes)
-    assert [row["late"] for row in json_output.quorum(quorum)["nodes"]] == [False, False, True]
+    assert [row["late"] for row in json_output.quorum(quorum)["nodes"]] == [False, False, True, False, True]

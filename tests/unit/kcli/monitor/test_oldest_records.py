@@ -50,7 +50,7 @@ class Monitor:
         self.script = Script(tmp_path)
         self.world = self.script.world = FetchedWorld()
         self.script("broker 1 2\ntopic t 1:1:1 1:1:1")
-        self._poller = Poller(self.world)
+        self._poller = Poller(self.world, sample_above=0)  # as on a large cluster
         self.rules = []
 
     def behind(self, second, changes=""):
@@ -210,11 +210,10 @@ def test_a_failed_fetch_is_repeated_every_thirty_seconds(monitor, code):
     assert monitor.behind(60) == {"g": 3600}
 
 
-def test_a_leader_that_ignores_fetches_does_not_fail_every_poll(monitor):
+def test_a_leader_that_ignores_fetches_fails_no_poll(monitor):
     monitor.world.fetch_error = Unreachable("Broker 1 does not respond")
-    with pytest.raises(Unreachable):
-        monitor.behind(0, UNEVEN)
-    assert monitor.behind(1) == {"g": None}
+    assert monitor.behind(0, UNEVEN) == {"g": None}
+    assert (monitor.behind(1), monitor.world.fetches) == ({"g": None}, [])
 
 
 @pytest.mark.parametrize("error", [None, BrokerError(ErrorCode.UNKNOWN_SERVER_ERROR)])

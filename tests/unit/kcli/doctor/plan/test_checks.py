@@ -219,6 +219,20 @@ def test_two_snapshots_show_whether_a_group_makes_progress() -> None:
     assert is_stuck(at(1_000, 5, at(0, 5))) == [False]  # it may not have committed yet
 
 
+@pytest.mark.parametrize(
+    ("earlier_offsets", "is_progress"), [({0: 4}, True), ({0: 6}, False), ({0: 5, 1: 9}, False), ({}, False)]
+)
+def test_only_an_offset_that_moves_forward_is_progress(earlier_offsets, is_progress) -> None:
+    def at(seen_ms: int, offsets: dict[int, int], earlier: Snapshot | None = None) -> Snapshot:
+        behind = UnreadPartition("t", 0, 5, 0, 100, is_old=True, since_ms=NOW - 3_600_000)
+        committed = {TopicPartition("t", partition): offset for partition, offset in offsets.items()}
+        group = GroupProgress("g", "Stable", 1, committed, (behind,))
+        return Snapshot(NOW, seen_ms, groups=(group,), earlier=EarlierSnapshots(earlier, earlier))
+
+    (finding,) = doctor.run_checks(at(10_000, {0: 5}, at(0, earlier_offsets)), ["groups"])
+    assert (finding.advice.startswith("It is making progress"), finding.severity) == (is_progress, "warning")
+
+
 def test_a_group_that_is_stuck_in_a_rebalance_is_reported() -> None:
     """A member that processes records and does not poll delays the rebalance by up to max.poll.interval.ms."""
 
