@@ -185,7 +185,8 @@ class Endpoints:
 
     def time(self, query: Fields) -> Row:
         """Return how a time field is read. `start` is the field before it, if it is the end of a range."""
-        time = read_time(text(query, "value"), wall_clock_ms(), text(query, "start"))
+        whole_second_ms = wall_clock_ms() // 1000 * 1000  # so that -1h is shown without a fraction
+        time = read_time(text(query, "value"), whole_second_ms, text(query, "start"))
         return {"time": time and time.ms, "isMoved": bool(time and time.is_moved)}
 
     def alerts(self, query: QueryParams) -> Row:

@@ -4,8 +4,6 @@ Each form has a target of its own, so a test can confirm them all, once and in t
 """
 
 import json
-import subprocess
-import sys
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from pathlib import Path
@@ -20,9 +18,9 @@ from kcli.client.model.acls import Acl, AclEntry, ResourcePattern
 from kcli.client.model.groups import CommittedOffset
 from kcli.client.model.results import require
 from tests.browser.conftest import SecuredCluster
-from tests.support import ROOT
 from tests.support.running.browser import open_tab
 from tests.support.running.monitor_page import MonitorPage, response_text, running_monitor
+from tests.support.servers.broker import kcli
 from tests.support.servers.nodes import Node
 from tests.support.waiting import until
 from tests.support.workloads.clients import create_topic, produce
@@ -49,9 +47,7 @@ class Scene(NamedTuple):
 
 def run_kcli(cluster: SecuredCluster, home: Path, *words: str) -> None:
     """Run a command as the user who runs the monitor."""
-    environment = {"PYTHONPATH": str(ROOT), "XDG_STATE_HOME": str(home), "HOME": str(home)}
-    line = [sys.executable, "-m", "kcli", *words, *cluster.options]
-    result = subprocess.run(line, env=environment, stdin=subprocess.DEVNULL, capture_output=True, check=False)
+    result = kcli(*words, *cluster.options, HOME=str(home), XDG_STATE_HOME=str(home))
     assert result.returncode == 0, result
 
 

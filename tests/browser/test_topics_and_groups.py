@@ -119,7 +119,7 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
     editor.press("Close")
     editor.change("Reset offsets", {"a time": True, "Time": "2026-01-31 15:00"}, preview="3 -> 1, repeats 2 records")
     dialog = editor.preview("Reset offsets", {"a time": True, "Time": "yesterday 23:30"})
-    expect(dialog).to_contain_text("T23:30+02:00")
+    expect(dialog).to_contain_text("T23:30:00+02:00")
     editor.press("Cancel")
     editor.press("Close")
     editor.change(

@@ -42,10 +42,10 @@ def drain(name: str, throttle: str | None, dry_run: bool, yes: bool, path: str) 
         print_message(f"{name} holds no partitions.", on_stdout=True)
         return SUCCESS
     brokers = list(map(str, host.brokers))
-    if dry_run:
-        return _reassign(["drain", *brokers, *bootstrap])
-    approve_change(cluster)
     limits = ["--throttle", throttle] if throttle is not None else []
+    if dry_run:
+        return _reassign(["drain", *brokers, *limits, *bootstrap])
+    approve_change(cluster)
     return _reassign(["drain", *brokers, "--execute", *["--yes"] * yes, "--watch", *limits, *bootstrap])
 
 

@@ -11,7 +11,7 @@ from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, Reas
 from kcli.commands.reassign_partitions.plan_input import moves_in_progress
 from kcli.commands.reassign_partitions.planning import (
     PlanOptions,
-    lower_rate_notes,
+    preview_throttle,
     read_cluster,
     with_inherited_throttle,
     write_and_execute,
@@ -170,9 +170,10 @@ def _show_and_execute(
         for move in moves
     ]
     use = ThrottleUse(relocating=frozenset(move.broker for move in moves))
-    lower_rate = lower_rate_notes(admin, use, destinations, apply_options)
-    notes = [*notes, *lower_rate]
-    costs = _costs(copies, None if lower_rate else apply_options.fixed_rate, apply_options.pace.moves_per_broker)
+    throttling = preview_throttle(admin, copies, use, destinations, apply_options)
+    notes = [*notes, *throttling.sentences]
+    rate = None if throttling.keeps_lower_rate else apply_options.fixed_rate
+    costs = _costs(copies, rate, apply_options.pace.moves_per_broker)
     plan_options.show(_preview_text(title, costs, changes))
     spaces = {(change.broker, change.path): change.spaces[-1] for change in changes if change.spaces}
     warnings = [*full_disk_warnings(spaces, cluster.layout.policy.max_disk)]

@@ -12,7 +12,6 @@ from kcli.monitor.forms.command import (
     number,
     option,
     previewed,
-    rate_text,
     text,
     topic_name,
     without_per_second,
@@ -30,10 +29,7 @@ MOVES_REMAIN = (
     "The reassignments that were not cancelled continue, and their throttles remain. "
     "When the cluster answers, use Stop reassignments in the view Cluster."
 )
-THROTTLE_WORDS = {
-    "auto": "The throttle adapts to the cluster's traffic.",
-    **dict.fromkeys(("none", "-1"), "Replication is not throttled."),
-}
+THROTTLE_WORDS = ("", "auto", "none", "-1")
 
 
 def _drain(fields: Fields) -> FormCommand:
@@ -59,18 +55,11 @@ def _set_replicas(fields: Fields) -> FormCommand:
 
 
 def _reassignment(words: Words, target: Target, fields: Fields) -> FormCommand:
-    return _throttled(FormCommand(("reassign", *words, "--execute", "--watch"), target), fields)
-
-
-def _throttled(command: FormCommand, fields: Fields) -> FormCommand:
-    """Add --throttle to a reassignment command, if the form's `throttle` field is set."""
+    """Return a planner's command. Its preview names the throttle that will hold."""
     rate = without_per_second(text(fields, "throttle"))
-    if not rate:
-        return command
     if rate.lower() not in THROTTLE_WORDS and byte_count(rate) <= 0:
         raise UsageError("The throttle must be above 0. For no throttle, enter none")
-    meaning = THROTTLE_WORDS.get(rate.lower()) or f"Replication is throttled to {rate_text(byte_count(rate))}."
-    return command._replace(words=(*command.words, *option("--throttle", rate)), meaning=(meaning,))
+    return FormCommand(("reassign", *words, "--execute", "--watch", *option("--throttle", rate)), target)
 
 
 def _stop_moves(fields: Fields) -> FormCommand:

@@ -4,6 +4,7 @@ from kcli.errors import UsageError
 from kcli.monitor.forms.command import Fields, FormCommand, Words, number, option, text, topic_name
 from kcli.monitor.forms.targets import Target
 from kcli.monitor.forms.times import point_in_time
+from kcli.records.plan.console import EARLIEST
 from kcli.topics.plan.selection import LEGAL
 
 
@@ -16,13 +17,17 @@ def dead_letter_options(fields: Fields) -> Words:
     return (
         *option("--topic", topic_name(fields)),
         *option("--letter", offset and f"{partition}/{offset}"),
-        *option("--origin", text(fields, "origin")),
+        *option("--origin", _origin(fields)),
         *option("--cause", text(fields, "cause")),
         *option("--reason", text(fields, "reason")),
-        *option("--since", point_in_time(fields, "since")),
+        *option("--since", point_in_time(fields, "since", default=EARLIEST)),
         *option("--origin-header", text(fields, "originHeader")),
         *option("--reason-header", text(fields, "reasonHeader")),
     )
+
+
+def _origin(fields: Fields) -> str:
+    return text(fields, "origin", default="all topics")
 
 
 def _replay(fields: Fields) -> FormCommand:
@@ -31,11 +36,11 @@ def _replay(fields: Fields) -> FormCommand:
         "dead-letters",
         "replay",
         *dead_letter_options(fields),
-        *option("--max", number(fields, "max", unlimited="all")),
+        *option("--max", number(fields, "max", default="all")),
         *flags,
     )
     topic = topic_name(fields)
-    origin = text(fields, "origin")
+    origin = _origin(fields)
     topics = (topic, origin) if LEGAL.fullmatch(origin) else (topic,)
     target = Target(f"topic {origin}" if origin else f"the original topics of the records in {topic}", topics)
     return FormCommand(words, target, can_undo=False)

@@ -55,7 +55,7 @@ def _position(fields: Fields) -> Words:
 def _scope(fields: Fields) -> Words:
     if not text(fields, "topic"):
         return ("--all-topics",)
-    partitions = re.findall(r"[^\s,]+", text(fields, "partitions").lower().removesuffix("all"))
+    partitions = re.findall(r"[^\s,]+", text(fields, "partitions", default="all"))
     if not all(map(str.isdecimal, partitions)):
         raise UsageError("Enter the numbers of the partitions: 3, or 0, 1")
     return option("--topic", topic_name(fields) + (f":{','.join(partitions)}" if partitions else ""))

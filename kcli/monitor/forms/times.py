@@ -36,8 +36,11 @@ def read_time(value: str, now_ms: int, start: str = "") -> FieldTime | None:
     return FieldTime(end.ms, is_moved=end.ms != time.ms) if end else FieldTime(time.ms)
 
 
-def point_in_time(fields: Fields, name: str, missing: str | None = None) -> str:
-    """Return a form field that holds a time, as a value for kcli's time options. Raises UsageError."""
-    value = text(fields, name, missing)
+def point_in_time(fields: Fields, name: str, missing: str | None = None, *, default: str | None = None) -> str:
+    """Return a form field that holds a time, as a value for kcli's time options. Raises UsageError.
+
+    The page sends the instant that the field shows, whatever the user has typed.
+    """
+    value = text(fields, name, missing, default=default)
     read_time(value, now_ms=0)
     return value

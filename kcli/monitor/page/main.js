@@ -1,6 +1,7 @@
 // Shows the view that the address names, and refreshes it after each poll and after each change.
 import { addressOf, currentView, parameter } from "./shared/address.js";
 import { CHANGED } from "./shared/change.js";
+import { ignoreSecondClicks } from "./shared/clicks.js";
 import { el, show, visibleText } from "./shared/dom.js";
 import { formatTimeOfDay } from "./shared/format.js";
 import { markFreshness } from "./shared/freshness.js";
@@ -221,6 +222,7 @@ addEventListener("hashchange", () => {
   byId("view").querySelector("h1")?.focus({ preventScroll: true }); // screen readers announce the new view
 });
 addEventListener("keydown", focusFilter);
+ignoreSecondClicks();
 document.addEventListener(CHANGED, () => {
   isLoaded = false;
   refresh();

@@ -53,7 +53,7 @@ def estimate_effects(
     warnings = (*placement_warnings(layout, moves, min_isr), *_low_disk_space(changes, disks))
     seconds = None
     if throttle is not None:
-        planned = [_copy(layout, partition, replicas) for partition, replicas in moves.items()]
+        planned = [planned_copy(layout, partition, replicas) for partition, replicas in moves.items()]
         seconds = copy_seconds(planned, throttle, moves_per_broker)
         warnings = (*warnings, *throttle_warnings(planned, throttle))
     return MovePreview(
@@ -66,7 +66,7 @@ def estimate_effects(
     )
 
 
-def _copy(layout: ReplicaLayout, partition: TopicPartition, target: Replicas) -> Copy:
+def planned_copy(layout: ReplicaLayout, partition: TopicPartition, target: Replicas) -> Copy:
     """Return the source, destinations, size and write rate of the replication needed to move a partition to `target`.
 
     The layout has no leader information, so the first in-sync replica is assumed to be the leader.

@@ -16,11 +16,11 @@ const isOther = ({ may }) => may === "ALLOW" || may === "DENY";
 const hasName = (values) => isClient(values) || (isOther(values) && values.kind !== "CLUSTER");
 
 const inputs = (operations, { kind, name }) => [
-  { name: "principal", title: "User", hint: "ann, or * for all users" },
+  { name: "principal", title: "User", help: "A name, or * for all users." },
   { name: "may", title: "May", kind: "radio", choices: PURPOSES },
   { name: "kind", title: "Resource", kind: "select", value: kind, choices: Object.keys(operations).map((key) => [key, words(key)]), showIf: isOther },
-  { name: "name", title: "Name", hint: "* for all", value: name, showIf: hasName },
-  { name: "group", title: "Consumer group", hint: "* for all", showIf: ({ may }) => may === "consume" },
+  { name: "name", title: "Name", help: "Enter * for all.", value: name, showIf: hasName },
+  { name: "group", title: "Consumer group", help: "Enter * for all.", showIf: ({ may }) => may === "consume" },
   { name: "prefixed", title: "Match as prefix", kind: "checkbox", showIf: hasName },
   {
     name: "operations",
@@ -29,7 +29,7 @@ const inputs = (operations, { kind, name }) => [
     choices: (values) => [...operations[values.kind], "ALL"].map((operation) => [operation, words(operation)]),
     showIf: isOther,
   },
-  { name: "host", title: "Client address", hint: "any" },
+  { name: "host", title: "Client address", byDefault: "any" },
 ];
 
 function remove({ sentence: parts, matchesNothing, ...acl }) {

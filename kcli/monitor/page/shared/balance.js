@@ -1,7 +1,15 @@
-// A bar for each broker for disk, traffic and leaders: the measures of `kcli reassign balance`.
+// The measures of `kcli reassign balance` as a bar for each broker, and the throttle field of every reassignment.
 import { el } from "./dom.js";
-import { UNKNOWN, formatBytes, formatCount } from "./format.js";
+import { UNKNOWN, formatBytes, formatCount, withUnit } from "./format.js";
+import { session } from "./requests.js";
 import { badge, link } from "./widgets.js";
+
+export const throttleInput = () => ({
+  name: "throttle",
+  title: "Replication throttle",
+  byDefault: session.throttle && withUnit(session.throttle, "bytes"),
+  help: "Per second and broker, such as 50MB; or auto, or none.",
+});
 
 // A full bar is the highest value of all brokers.
 const barColumn = (title, field, format, about) => ({

@@ -5,7 +5,7 @@ import { el, newId, rememberFocus, show } from "./dom.js";
 import { withFieldNames } from "./field-names.js";
 import { formFields } from "./form.js";
 import { SESSION_CHANGED, failureText, postJson, refreshSession, session, shownCluster } from "./requests.js";
-import { badge, button, commandLine, note } from "./widgets.js";
+import { badge, button, commandLine, note, withTables } from "./widgets.js";
 
 const STATUS_INTERVAL_MS = 150;
 const SLOW_AFTER_MS = 3000; // a command that takes longer is asked for its output less often
@@ -133,18 +133,24 @@ class ChangeDialog {
     if (this.buttonsState === state) return;
     this.buttonsState = state;
     this.buttons.replaceChildren(...buttons.filter(Boolean));
-    const field = state === "form" && this.fieldset.querySelector(".field:not([hidden]) :is(input, select, textarea):not([hidden])");
-    (field || this.buttons.firstChild).focus();
+    ((state === "form" && this.fieldToFill) || this.buttons.firstChild).focus();
+  }
+
+  // The monitor checks the context's name before it runs a preview.
+  get fieldToFill() {
+    const isNameRejected = this.formResult.length && CONTEXT_NAME.showIf() && this.values.contextName.trim() !== session.mark.context;
+    return this.fieldset.querySelector(isNameRejected ? "[name=contextName]" : ".field:not([hidden]) :is(input, select, textarea):not([hidden])");
   }
 
   closeButton() {
     return button("Close", () => this.dialog.close());
   }
 
-  start() {
+  async start() {
+    this.fieldset.disabled = true;
+    await this.form.timesRead();
     this.startedValues = this.values;
     this.isOwn = true;
-    this.fieldset.disabled = true;
     this.send("run", this.startedValues);
   }
 
@@ -187,7 +193,7 @@ class ChangeDialog {
     this.showMeaning(meaning);
     const printed = withFieldNames(this.change.reword?.(output) ?? output).trimEnd().replaceAll("\t", "  ");
     const style = [state !== "running" && "preview", this.change.warns && "notice"].filter(Boolean).join(" ");
-    const text = printed ? el("pre", { tabindex: 0, class: style }, printed) : null;
+    const text = printed ? el("pre", { tabindex: 0, class: style }, withTables(printed)) : null;
     const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));
     const canEdit = this.startedValues && this.hasInputs;
     if (state === "declined" && this.startedValues) return canEdit ? this.showForm() : this.dialog.close();

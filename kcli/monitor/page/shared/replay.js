@@ -2,8 +2,8 @@
 import { openChange } from "./change.js";
 
 const CHOICES = [
-  { name: "origin", title: "Original topic", hint: "all" },
-  { name: "reason", title: "Reason contains", hint: "all" },
+  { name: "origin", title: "Original topic", byDefault: "all topics" },
+  { name: "reason", title: "Reason contains" },
 ];
 
 const OPTIONS = [
@@ -11,7 +11,7 @@ const OPTIONS = [
   { name: "overwrite", title: "Even if a compacted topic has a newer value for the key", kind: "checkbox" },
 ];
 
-const LIMIT = { name: "max", title: "At most", hint: "all; enter 1 for a trial" };
+const LIMIT = { name: "max", title: "At most", byDefault: "all", help: "Enter 1 for a trial." };
 
 // fields: the `topic`, and what chooses its letters: a row's `cause`, or a `partition` and an `offset`.
 export function openReplay(fields, subject) {

@@ -13,7 +13,7 @@ export class RequestError extends Error {
 }
 
 // The clusters, the user, `readOnly`: why the user may not change anything, and the `mark` of a read-only or protected
-// cluster; each of the last two may be null.
+// cluster; each of the last two may be null. `throttle` is that of a reassignment for which the user enters none.
 export const session = { clusters: [], user: null, mark: null, readOnly: { message: "The monitor has not answered yet" } };
 
 export const SESSION_CHANGED = "kcli-session-changed";

@@ -6,7 +6,9 @@ import { indentJson } from "./format.js";
 import { getJson } from "./requests.js";
 import { button, headerNames } from "./widgets.js";
 
-const ENCODINGS = [["text", "text"], ["crlf", "text, with CRLF line ends"], ["schema", "JSON, encoded with a schema"], ["base64", "bytes, in base64"], ["null", "null"]];
+const TEXT_ENCODINGS = [["text", "text"], ["crlf", "text, with CRLF line ends"]];
+const OTHER_ENCODINGS = [["schema", "JSON, encoded with a schema"], ["base64", "bytes, in base64"], ["null", "null"]];
+const PARTITIONERS = [["", "the producer's default"], ["murmur2_random", "Java's (murmur2)"], ["consistent_random", "librdkafka's (CRC32)"], ["fnv1a_random", "Sarama's (FNV-1a)"]];
 const SCHEMA_HEADER = /^__(key|value)_schema_id$/;
 const SENT = /^Sent to (\S+)-(\d+), offset (\d+)\.$/m;
 const MIN_ROWS = 6;
@@ -21,14 +23,13 @@ function schemaChoices({ schema }) {
 }
 
 const toBase64 = (text) => btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(""));
-const fromBase64 = (text) => new TextDecoder().decode(Uint8Array.from(atob(text), (character) => character.charCodeAt(0)));
 
 // The text that a field has for a content, in the chosen encoding.
 function textAs(content, encoding, kind) {
   const text = content.text ?? "";
   if (content.as === "schema") return kind === "lines" ? indentJson(text) : text;
-  if ((content.as === "base64") === (encoding === "base64")) return text;
-  return encoding === "base64" ? toBase64(text) : fromBase64(text);
+  if (content.as === "base64") return encoding === "base64" ? text : ""; // bytes that are not UTF-8 have no text
+  return encoding === "base64" ? toBase64(text) : text;
 }
 
 // A field has only line feeds, and a key's field not even these. A text with other line ends is edited in base64.
@@ -37,16 +38,17 @@ function firstEncoding({ as, text }, kind) {
   return kind === "lines" && !/\r(?!\n)|(?<!\r)\n/.test(text) ? "crlf" : "base64";
 }
 
-function contentInputs(name, title, content, kind, hint) {
+function contentInputs(name, title, content, kind, help) {
   const encoding = firstEncoding(content, kind);
   const value = textAs(content, encoding, kind);
   const valueFor = (values) => textAs(content, values[`${name}As`] || encoding, kind);
-  const encodings = ENCODINGS.filter(([choice]) => choice !== "crlf" || kind === "lines");
+  const textEncodings = encoding === "base64" ? [] : TEXT_ENCODINGS.filter(([choice]) => choice !== "crlf" || kind === "lines");
+  const encodings = [...textEncodings, ...OTHER_ENCODINGS];
   const rows = Math.min(MAX_ROWS, Math.max(MIN_ROWS, value.split("\n").length));
   const choices = schemaChoices(content);
   const hasChoice = (values) => values[`${name}As`] === "schema" && choices.length > 1;
   return [
-    { name, title, kind, rows, value, valueFor, hint, showIf: (values) => values[`${name}As`] !== "null" },
+    { name, title, kind, rows, value, valueFor, help, showIf: (values) => values[`${name}As`] !== "null" },
     { name: `${name}As`, title: `${title} as`, kind: "select", choices: encodings, value: encoding },
     { name: `${name}Schema`, title: `Schema of the ${name}`, kind: "select", choices, value: choices[0][0], showIf: hasChoice },
   ];
@@ -66,29 +68,35 @@ function headerLines({ headers, json, leftOut = [] }) {
   return JSON.stringify(JSON.parse(json).headers.filter(({ key }) => isOwn(key)));
 }
 
-// A key or value that was not edited keeps its bytes. Such a key also keeps its partition, in the same topic.
-const keepUnedited = (topic, record) => (values, first) => {
+// A record keeps its partition in the same topic, as long as `hasSameKey` is true of the values.
+const placeInputs = (topic, record, hasSameKey = () => true) => [
+  topicInput("topic", "Topic", topic),
+  { name: "partition", title: "Partition", byDefault: "automatic", valueFor: (values) => (values.topic.trim() === topic && hasSameKey(values) ? (record.partition ?? "") : "") },
+  { name: "partitioner", title: "Partitioner", kind: "select", choices: PARTITIONERS, showIf: ({ partition }) => !/\d/.test(partition) },
+];
+
+// A key or value that was not edited keeps its bytes.
+const keepUnedited = (record) => (values, first) => {
   const kept = ["key", "value"].filter((part) => [part, `${part}As`, `${part}Schema`].every((name) => values[name] === first[name]));
-  const keepsPartition = kept.includes("key") && values.topic.trim() === topic && !values.partition.trim();
   const unsent = Object.fromEntries(kept.map((part) => [part, ""]));
-  return { ...unsent, kept: kept.join(), record: kept.length > 0 && record.json, partition: keepsPartition ? record.partition : values.partition };
+  return { ...unsent, kept: kept.join(), record: kept.length > 0 && record.json };
 };
 
 // record: a row of the records' view, or only its `key` and `value`. `leftOut` has the names of headers to omit.
 export function openSend(topic, record, about) {
-  const ownPartition = Number.isInteger(record.partition) && `An unedited key stays in partition ${record.partition} of ${topic}.`;
+  const keyInputs = contentInputs("key", "Key", record.key, "text", !record.json && "An empty key is sent as null.");
+  const hasSameKey = (values) => keyInputs.every(({ name, value }) => values[name] === value);
   openChange({
     title: "Produce record",
     about,
     fields: { form: "send" },
     inputs: [
-      ...contentInputs("key", "Key", record.key, "text", record.json ? null : "none"),
+      ...keyInputs,
       ...contentInputs("value", "Value", record.value, "lines"),
-      { name: "headers", title: "Headers", kind: "lines", rows: 2, hint: "source=web", value: record.headers && headerLines(record) },
-      topicInput("topic", "Topic", topic),
-      { name: "partition", title: "Partition", hint: "by the key", help: ownPartition },
+      { name: "headers", title: "Headers", kind: "lines", rows: 2, help: "One on each line, such as source=web.", value: record.headers && headerLines(record) },
+      ...placeInputs(topic, record, hasSameKey),
     ],
-    derive: record.json && keepUnedited(topic, record),
+    derive: record.json && keepUnedited(record),
     after: recordLink,
   });
 }
@@ -96,9 +104,9 @@ export function openSend(topic, record, about) {
 export const openSendAgain = (topic, record) =>
   openChange({
     title: "Produce again",
-    about: "The record is produced with the same bytes and headers, and the current time. It keeps its partition in this topic; in another topic, it is partitioned by key.",
+    about: "The record is produced with the same bytes and headers, and the current time.",
     fields: { form: "send-again", record: record.json },
-    inputs: [topicInput("topic", "Topic", topic)],
+    inputs: placeInputs(topic, record),
     after: recordLink,
   });
 

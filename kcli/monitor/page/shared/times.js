@@ -38,13 +38,19 @@ export function withZone(typed) {
   return parts.year || parts.word ? `${date}T${clock}${zone}` : `${clock}${zone}`;
 }
 
-// The sentence that shows how a result of `withZone` is read, or why it is not. start: that of the range that it ends
-export async function readingOf(value, start) {
-  if (!value) return "";
+function exactTime(ms) {
+  const fraction = ms % 1000 ? `.${String(ms % 1000).padStart(3, "0")}` : "";
+  return formatTime(ms).replace(/:\d\d:\d\d/, `$&${fraction}`);
+}
+
+// The `instant` that a result of `withZone` means, as commands take it, and the `sentence` that shows it or says why there is none.
+// start: that of the range that it ends
+export async function readTime(value, start) {
   try {
-    const { time, isMoved } = await getJson("time", { value, start });
-    return time === null ? "" : `Read as ${formatTime(time)}${isMoved ? ": moved to the next day, after the start" : ""}.`;
+    const { time, isMoved } = value ? await getJson("time", { value, start }) : { time: null };
+    if (time === null) return {};
+    return { instant: exactTime(time).replace(" ", "T"), sentence: `Read as ${exactTime(time)}${isMoved ? ": moved to the next day, after the start" : ""}.` };
   } catch (error) {
-    return error.message;
+    return { sentence: error.message };
   }
 }

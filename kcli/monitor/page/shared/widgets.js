@@ -49,6 +49,12 @@ export function copyButton(title, text, attributes = {}) {
   return button(title, copy, attributes);
 }
 
+// Headings in capitals, and the rows below them.
+const TEXT_TABLE = /(^ *[A-Z]+ {2}[A-Z -]+(?:\n.* {2}.*)+\n?)/m;
+
+// A command's output. On a narrow screen its sentences wrap, but its tables scroll, so that they keep their columns.
+export const withTables = (output) => output.split(TEXT_TABLE).map((part, index) => (index % 2 ? el("span", { class: "columns" }, part) : part));
+
 // A command with a button that copies it, and possibly other buttons.
 export const commandLine = (command, ...buttons) =>
   el("div", { class: "line" }, el("code", {}, command), copyButton("Copy", command), buttons);

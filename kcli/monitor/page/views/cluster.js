@@ -1,4 +1,5 @@
 // The cluster as a whole: partitions that move to other brokers, the quorum of controllers, and features.
+import { throttleInput } from "../shared/balance.js";
 import { changeButton, openChange } from "../shared/change.js";
 import { el, show } from "../shared/dom.js";
 import { countOf, formatBytes, formatCount, formatPercent, formatTime } from "../shared/format.js";
@@ -42,18 +43,16 @@ function showQuorum(table, { quorum, controllersAnswer, trouble }) {
   else table.show(quorum?.nodes.map((node) => ({ ...node, isLeader: node.id === quorum.leader })) ?? []);
 }
 
-const THROTTLE = { name: "throttle", title: "Replication throttle", hint: "50MB per second" };
-
 const drain = () => ({
-  about: "Moves all replicas away from these brokers. Each is copied once, and nothing else moves.",
+  about: "Moves all replicas away from these brokers. Each is copied once, and nothing else moves. An unfinished drain continues with its throttle, unless you enter one.",
   fields: { form: "drain" },
-  inputs: [{ name: "brokers", title: "Brokers", hint: "3, 4" }, THROTTLE],
+  inputs: [{ name: "brokers", title: "Brokers", help: "Their ids, such as 3, 4." }, throttleInput()],
 });
 
 const balance = () => ({
   about: "Evens out disk usage, traffic, leaders and topics across the brokers, copying as little data as possible.",
   fields: { form: "balance" },
-  inputs: [{ name: "leaders", title: "Leaders only (no data movement)", kind: "checkbox" }, THROTTLE],
+  inputs: [{ name: "leaders", title: "Leaders only (no data movement)", kind: "checkbox" }, { ...throttleInput(), showIf: ({ leaders }) => !leaders }],
 });
 
 const stopMoves = () => ({

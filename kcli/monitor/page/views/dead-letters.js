@@ -12,9 +12,9 @@ import { button, heading, link, note, rowButton, terminalLines, topicTabs } from
 const MESSAGE_CHARACTERS = 300;
 
 const INPUTS = [
-  { name: "since", title: "Since", kind: "time", hint: "-1h, or a date" },
-  { name: "originHeader", title: "Original topic header", hint: "if not detected" },
-  { name: "reasonHeader", title: "Reason header", hint: "if not detected" },
+  { name: "since", title: "Since", kind: "time", byDefault: "earliest" },
+  { name: "originHeader", title: "Original topic header", help: "If it is not detected." },
+  { name: "reasonHeader", title: "Reason header", help: "If it is not detected." },
 ];
 
 const reason = ({ exception, stage, example }) => [exception ?? "No reason header.", stage && ` (${stage})`, el("small", {}, example.message?.slice(0, MESSAGE_CHARACTERS))];
@@ -42,7 +42,9 @@ function columns(selection) {
 export function deadLetters(root) {
   const name = parameter("name");
   const form = formFields(INPUTS.map((input) => ({ ...input, value: parameter(input.name) })));
-  let selection = { topic: name, ...form.values() }; // as it was submitted
+  const readForm = (options) => form.timesRead(options).then(() => ({ topic: name, ...form.values() }));
+  let submitted = readForm();
+  let selection = null; // of the table that is shown
   const tabs = el("div", {}, topicTabs());
   let controller = null;
   let hasFailed = false;
@@ -51,14 +53,15 @@ export function deadLetters(root) {
 
   async function load() {
     controller?.abort();
-    controller = new AbortController();
+    const { signal } = (controller = new AbortController());
     replayAll.hidden = true;
     table.showReason("Reading …");
     show(table.footer);
     hasFailed = false;
     const result = {};
+    selection = await submitted;
     try {
-      for await (const event of streamJson("dead-letters", selection, controller.signal)) Object.assign(result, event);
+      for await (const event of streamJson("dead-letters", selection, signal)) Object.assign(result, event);
     } catch (error) {
       if (error.name === "AbortError") return;
       hasFailed = true;
@@ -72,8 +75,8 @@ export function deadLetters(root) {
   }
   const onsubmit = (event) => {
     event.preventDefault();
-    setParameters(form.values(), { remember: true });
-    selection = { topic: name, ...form.values() };
+    setParameters(form.typedValues(), { remember: true });
+    submitted = readForm({ again: true });
     show(tabs, topicTabs());
     load();
   };

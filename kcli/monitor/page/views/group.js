@@ -63,9 +63,9 @@ const reset = (name, { rows = [], members }) => ({
     { name: "to", title: "Reset to", kind: "radio", choices: TARGETS },
     { name: "time", title: "Time", kind: "time", showIf: ({ to }) => to === "time" },
     { name: "offset", title: "Offset", showIf: ({ to }) => to === "offset" },
-    { name: "shift", title: "Records", hint: "-100 rewinds by 100", showIf: ({ to }) => to === "shift" },
+    { name: "shift", title: "Records", help: "-100 rewinds by 100.", showIf: ({ to }) => to === "shift" },
     { name: "topic", title: "Topic", kind: "select", choices: [["", "all of its topics"], ...choicesOf([...new Set(rows.map((row) => row.topic))])] },
-    { name: "partitions", title: "Partitions", hint: "all", showIf: ({ topic }) => topic !== "" },
+    { name: "partitions", title: "Partitions", byDefault: "all", showIf: ({ topic }) => topic !== "" },
   ],
 });
 

@@ -16,15 +16,15 @@ const ORDERS = [["", "newest first"], ["oldest", "oldest first"], ["live", "live
 const isNotLive = ({ order }) => order !== "live";
 
 const INPUTS = [
-  { name: "text", title: "Text", hint: "anywhere" },
-  { name: "key", title: "Key", hint: "exactly" },
-  { name: "header", title: "Header", hint: "name=value" },
-  { name: "partition", title: "Partition", hint: "all" },
-  { name: "offset", title: "From offset", hint: "in that partition", showIf: isNotLive },
+  { name: "text", title: "Text", help: "Anywhere in the record." },
+  { name: "key", title: "Key", help: "The whole key." },
+  { name: "header", title: "Header", help: "As name=value." },
+  { name: "partition", title: "Partition", byDefault: "all" },
+  { name: "offset", title: "From offset", help: "In that partition.", showIf: isNotLive },
   // From an offset, records are read forwards.
   { name: "order", title: "Show", kind: "select", choices: ({ offset }) => (offset.trim() ? ORDERS.slice(1) : ORDERS) },
-  { name: "since", title: "Since", kind: "time", hint: "-1h, or a date", showIf: isNotLive },
-  { name: "until", title: "Until", kind: "time", hint: "now", start: "since", showIf: isNotLive },
+  { name: "since", title: "Since", kind: "time", byDefault: "earliest", showIf: isNotLive },
+  { name: "until", title: "Until", kind: "time", byDefault: "latest", start: "since", showIf: isNotLive },
   { name: "matchCase", title: "Match case", kind: "checkbox" },
   { name: "committed", title: "Read committed", kind: "checkbox" },
 ];
@@ -39,19 +39,22 @@ export function records(root) {
   const results = el("section", { "aria-label": "Records" });
   const hasSchema = getJson("schemas", { name }).then(({ rows }) => rows?.some(({ subject }) => subject === `${name}-value`), () => false);
   let search = null;
-  let submitted = form.values();
+  const readForm = (options) => form.timesRead(options).then(form.values);
+  let submitted = readForm();
 
-  function start() {
+  async function start() {
+    const values = await submitted;
+    if (listening.signal.aborted) return;
     search?.stop();
-    search = new Search({ name, ...headerNames(), ...submitted });
+    search = new Search({ name, ...headerNames(), ...values });
     results.replaceChildren(search.root);
     search.run();
     hasSchema.then((isTrue) => isTrue && search.expectSchemas());
   }
   const onsubmit = (event) => {
     event?.preventDefault();
-    setParameters({ ...Object.fromEntries(INPUTS.map((input) => [input.name, ""])), ...form.values() }, { remember: true });
-    submitted = form.values();
+    setParameters({ ...Object.fromEntries(INPUTS.map((input) => [input.name, ""])), ...form.typedValues() }, { remember: true });
+    submitted = readForm({ again: true });
     start();
   };
   form.root.append(el("button", { type: "submit", class: "primary" }, "Search"));
@@ -173,15 +176,17 @@ class Search {
     const isRunning = this.controller !== null;
     const canContinue = this.isLive || Boolean(this.progress.cursor);
     const title = this.isLive ? "Follow again" : this.isFiltered ? "Continue" : "Show more";
-    const control = () => (isRunning ? button("Stop", () => this.stop()) : canContinue && button(title, () => this.run()));
+    // Each button has a place of its own, before the text that changes its length.
+    const proceed = () => button(title, () => this.controller || this.run(), { "aria-disabled": String(isRunning) });
+    const controls = () => el("span", { class: "actions", hidden: !isRunning && !canContinue }, proceed(), isRunning && button("Stop", () => this.stop()));
     const account = this.isLive ? this.liveAccount(isRunning) : this.account(isRunning);
     const forgotten = this.found > MAX_SHOWN ? ` The ${MAX_SHOWN} that were found last are shown.` : "";
     show(
       this.above,
-      el("div", { class: "bar" }, el("span", { role: "status", "aria-busy": String(isRunning) }, account, forgotten), control()),
+      el("div", { class: "bar" }, controls(), el("span", { role: "status", "aria-busy": String(isRunning) }, account, forgotten)),
       el("div", {}, this.error && el("p", { class: "trouble", role: "alert" }, this.error), [...this.schemaNotices(), ...this.notices, ...((isRunning && this.progress.troubles) || [])].map((text) => el("p", { class: "notice" }, text))),
     );
-    show(this.below, el("div", { class: "bar" }, !this.isLive && this.found > 0 && control()), this.line && terminalLines(this.line));
+    show(this.below, el("div", { class: "bar" }, !this.isLive && this.found > 0 && controls()), this.line && terminalLines(this.line));
   }
 
   // What was searched and what was not: the user has to be able to rely on "none matches".

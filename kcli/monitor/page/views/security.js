@@ -83,15 +83,15 @@ const QUOTA_COLUMNS = [
 const newToken = () => ({
   fields: { form: "create-token" },
   inputs: [
-    { name: "owner", title: "Owner", hint: "the monitor's own user" },
+    { name: "owner", title: "Owner", byDefault: "the monitor's own user" },
     { name: "renewer", title: "Renewer" },
-    { name: "period", title: "Maximum lifetime", hint: "7d; by default the brokers' limit" },
+    { name: "period", title: "Maximum lifetime", byDefault: "the brokers' limit", help: "With a unit, such as 7d." },
   ],
 });
 
 const tokenButtons = ({ token }) => [
   rowButton("Renew", `the token ${token}`, () =>
-    openChange({ title: "Renew token", fields: { form: "renew-token", token }, inputs: [{ name: "period", title: "For", hint: "1d; by default the brokers' period" }] })),
+    openChange({ title: "Renew token", fields: { form: "renew-token", token }, inputs: [{ name: "period", title: "For", byDefault: "the brokers' limit", help: "With a unit, such as 1d." }] })),
   rowButton("Expire", `the token ${token}`, () => openChange({ title: "Expire token", fields: { form: "expire-token", token }, danger: true })),
 ];
 
@@ -109,11 +109,11 @@ const VERDICTS = { true: ["good", "yes"], false: ["critical", "no"], null: ["war
 // The question is kept in the address, so that its answer can be sent to somebody.
 function accessForm(operations) {
   const inputs = [
-    { name: "principal", title: "User", hint: "ann" },
+    { name: "principal", title: "User" },
     { name: "kind", title: "Resource", kind: "select", choices: Object.keys(operations).map((kind) => [kind, words(kind)]) },
     { name: "name", title: "Name", showIf: ({ kind }) => kind !== "CLUSTER" },
     { name: "operation", title: "Operation", kind: "select", choices: ({ kind }) => operations[kind].map((name) => [name, words(name)]) },
-    { name: "host", title: "Client address", hint: "any" },
+    { name: "host", title: "Client address", byDefault: "any" },
   ];
   const form = formFields(inputs.map((input) => ({ ...input, value: parameter(`may.${input.name}`) })));
   const answer = el("div", { role: "status" });

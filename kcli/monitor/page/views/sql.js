@@ -43,7 +43,7 @@ function resultTable({ names, rows }, number, results) {
 }
 
 export function sql(root) {
-  const form = formFields([{ name: "query", title: "Query", kind: "lines", rows: 5, hint: EXAMPLE, help: HELP, value: parameter("query") }]);
+  const form = formFields([{ name: "query", title: "Query", kind: "lines", rows: 5, help: [HELP, " For example: ", el("code", {}, EXAMPLE)], value: parameter("query") }]);
   const [status, messages, result] = [el("span", { role: "status" }), el("div"), el("div", { class: "query-result" })];
   const stop = button("Stop", () => controller.abort(), { hidden: true });
   let controller = null;

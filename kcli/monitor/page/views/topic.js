@@ -1,6 +1,7 @@
 // One topic: its traffic, consumers, settings, partitions, ACLs and schemas, and all changes to it.
 import { aclTable } from "../shared/acls.js";
 import { addressOf, parameter } from "../shared/address.js";
+import { throttleInput } from "../shared/balance.js";
 import { changeButton } from "../shared/change.js";
 import { chartRow } from "../shared/charts.js";
 import { GROUP_COLUMNS, groupsGap, recordsInText } from "../shared/columns.js";
@@ -97,7 +98,7 @@ function changeButtons(name, current) {
     })),
     setReplicas: change("Change replicas", "set-replicas", ({ replicationFactor }) => ({
       about: `Each partition has ${countOf(replicationFactor, "replica")}.`,
-      inputs: [{ name: "replicas", title: "Replication factor" }, { name: "throttle", title: "Replication throttle", hint: "50MB per second" }],
+      inputs: [{ name: "replicas", title: "Replication factor" }, throttleInput()],
     })),
     copySettings: change("Copy configs", "copy-settings", () => ({
       about: "The target topic's configs are replaced with those of this topic.",

@@ -29,8 +29,9 @@ const COLUMNS = [
   { ...actionColumn((row) => el("a", { href: addressOf("records", { name: row.topic }), "aria-label": `Records of ${row.topic}` }, "Records")), wide: true },
 ];
 
+const BROKERS_DEFAULT = "the brokers' default";
 const POLICIES = [
-  ["", "the brokers' default"],
+  ["", BROKERS_DEFAULT],
   ["delete", "delete old records"],
   ["compact", "keep the last record of each key"],
   ["compact,delete", "both"],
@@ -40,11 +41,11 @@ const creation = () => ({
   fields: { form: "create-topic" },
   inputs: [
     { name: "topic", title: "Name" },
-    { name: "partitions", title: "Partitions", hint: "the brokers' default" },
-    { name: "replicas", title: "Replication factor", hint: "the brokers' default" },
+    { name: "partitions", title: "Partitions", byDefault: BROKERS_DEFAULT },
+    { name: "replicas", title: "Replication factor", byDefault: BROKERS_DEFAULT },
     { name: "cleanup", title: "Cleanup", kind: "select", choices: POLICIES },
-    { name: "retention", title: "Retention", hint: "7d, 12h, or forever", showIf: ({ cleanup }) => cleanup !== "compact" },
-    { name: "settings", title: "Other configs", kind: "lines", rows: 2, hint: "min.insync.replicas=2" },
+    { name: "retention", title: "Retention", byDefault: BROKERS_DEFAULT, help: "Such as 7d, 12h, or forever.", showIf: ({ cleanup }) => cleanup !== "compact" },
+    { name: "settings", title: "Other configs", kind: "lines", rows: 2, help: "One on each line, such as min.insync.replicas=2." },
   ],
   next: ({ topic }) => addressOf("topic", { name: topic.trim() }),
 });

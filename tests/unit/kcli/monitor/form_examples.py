@@ -14,6 +14,8 @@ EXAMPLES = {
     "--schema 7 --value-type shop.Order",
     "replay topic=a origin=b reason=c max=1": "dead-letters replay --topic a --origin b --reason c --max 1",
     "replay topic=a partition=0 offset=96 again=yes": "dead-letters replay --topic a --letter 0/96 --again",
+    "send topic=a partition=automatic partitioner=consistent_random": "console-producer --topic a --input json "
+    "--command-property partitioner=consistent_random",
     "send-again topic=a record={}": "console-producer --topic a --input json",
     "topic-setting topic=a setting=b.ms value=forever": "configs --alter --topic a --add-config b.ms=-1",
     "topic-setting topic=a setting=b value=c,d=e": "configs --alter --topic a --add-config b=[c,d=e]",

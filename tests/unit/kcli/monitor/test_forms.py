@@ -42,7 +42,12 @@ def test_every_form_has_an_example() -> None:
         "add-acl principal=ann may=ALLOW kind=TOPIC name=a",
         *("add-user user=User: mechanism=SCRAM-SHA-256", "add-quota user=User:* setting=request_percentage value=5"),
         *("add-user user=ann mechanism=PLAIN", "feature feature=a level=1 current=1"),
-        *("balance throttle=0", "balance throttle=-5", "reset group=g to=time time=noonish"),
+        *(
+            "send topic=a partitioner=mine",
+            "balance throttle=0",
+            "balance throttle=-5",
+            "reset group=g to=time time=noonish",
+        ),
         *("send topic=a value=1 valueAs=schema valueSchema=a.avsc", "replay topic=a offset=96"),
         *("empty-topic topic=a which=old before=500", "reset group=g to=time time=1798283000"),
     ],
@@ -104,7 +109,6 @@ def test_form_number_with_an_ambiguous_unit_is_rejected(example: str) -> None:
         ("topic-setting topic=a setting=retention.ms value=3600000", "Records are deleted after 1h 0m."),
         ("topic-setting topic=a setting=segment.bytes value=1GB", "segment.bytes will be 1.0 GB."),
         ("renew-token token=t period=90s", "The token is renewed for 1m 30s."),
-        ("drain brokers=3 throttle=50000", "Replication is throttled to 50.0 kB per second."),
         ("add-acl principal=* may=DENY kind=TOPIC name=a operations=READ", "Nobody may read the topic a."),
         (
             "add-acl principal=bob may=consume name=a group=g",
@@ -116,10 +120,10 @@ def test_form_explains_the_effect_of_its_values(example: str, meaning: str) -> N
     assert " ".join(form_command(fields_of(example)).meaning) == meaning
 
 
-@pytest.mark.parametrize(("topic", "line"), [("a", '{"partition":3,"value":"v"}'), ("b", '{"value":"v"}')])
-def test_resent_record_keeps_its_partition_only_in_the_same_topic(topic: str, line: str) -> None:
+@pytest.mark.parametrize(("partition", "line"), [("2", '{"partition":2,"value":"v"}'), ("", '{"value":"v"}')])
+def test_resent_record_goes_to_the_partition_that_its_form_shows(partition: str, line: str) -> None:
     record = '{"topic":"a","partition":3,"offset":1,"value":"v"}'
-    assert form_command({"form": "send-again", "topic": topic, "record": record}).stdin == line
+    assert form_command({"form": "send-again", "topic": "a", "partition": partition, "record": record}).stdin == line
 
 
 REMOVAL = "remove-acl principal=User:ann may=ALLOW kind=GROUP name=billing operations=READ host=*"
