@@ -115,15 +115,13 @@ def test_a_search_reads_its_gray_text_and_its_times_as_it_shows_them(scene: Scen
     line = editor.main.locator(".line code").first
 
     def submit() -> str:
-        with editor.page.expect_request(f"**/api/{endpoint}?*") as request:
+        with editor.page.expect_response(f"**/api/{endpoint}?*"):
             editor.press(button)
-        request.value.response().finished()
-        expect(editor.main.locator("[aria-busy=true]")).to_have_count(0)
         return line.text_content()
 
     expect(form).to_be_visible()
     editor.fill(values)
-    empty_line = submit()
+    empty_line = submit() if values else line.text_content()  # the others start by themselves
     for field in form.locator("[placeholder]").all():
         field.click()
         editor.type(field.get_attribute("placeholder"))
