@@ -112,7 +112,7 @@ def test_a_search_reads_its_gray_text_and_its_times_as_it_shows_them(scene: Scen
     editor = scene.editor
     editor.page.goto(f"{scene.monitor.partition('#')[0]}#/{view}")
     form = editor.main.locator("form")
-    line = editor.main.locator(".line code").first
+    line = editor.main.locator(".line code", has_not_text="--list").first  # not that of the table of ACLs
 
     def submit() -> str:
         with editor.page.expect_response(f"**/api/{endpoint}?*"):
@@ -167,7 +167,8 @@ def test_produce_names_the_partition_and_offers_the_partitioner_of_the_topics_ke
     expect(dialog).to_contain_text("fit librdkafka's partitioner, which sends this key to partition 2.")
     editor.press("Cancel")
     expect(dialog.get_by_label("Partitioner")).to_be_enabled()
-    editor.preview("Preview", {"Partitioner": "librdkafka's (CRC32)"})
+    editor.fill({"Partitioner": "librdkafka's (CRC32)"})
+    editor.preview("Preview")
     expect(dialog).to_contain_text("The record goes to partition 2, by librdkafka's partitioner.")
     expect(dialog).not_to_contain_text("Warning")
     editor.confirm()
@@ -183,7 +184,6 @@ def test_the_preview_of_a_balance_keeps_its_columns_on_a_phone(scene: Scene) -> 
         page.set_viewport_size({"width": 380, "height": 700})
         assert table.evaluate("table => table.clientHeight") == height
         assert dialog.evaluate("dialog => dialog.scrollWidth <= dialog.clientWidth")
-        page.screenshot(path="/tmp/forms_phone.png")
         page.set_viewport_size(size)
 
 
