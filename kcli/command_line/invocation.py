@@ -24,6 +24,8 @@ class Invocation:
         self.is_dry_run = False
         # Whether the user has agreed at a prompt. After that, the command may make only the changes that it showed.
         self.is_confirmed = False
+        # Whether a change was sent, and no response or read has shown if the cluster applied it.
+        self.is_uncertain = False
         # The options that select the cluster, and the first of them if the environment or current context supplied it.
         self.cluster_options: tuple[str, ...] | None = None
         self.implied_options: tuple[str, ...] | None = None

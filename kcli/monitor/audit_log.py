@@ -73,5 +73,5 @@ def _parse(line: bytes) -> Row | None:
         entry = orjson.loads(line)
     except orjson.JSONDecodeError:
         return None
-    entry = AuditedCommand._field_defaults | entry if isinstance(entry, dict) else {}
+    entry = {**AuditedCommand._field_defaults, "summary": [], **entry} if isinstance(entry, dict) else {}
     return entry if entry.keys() >= {"time", "event", *AuditedCommand._fields} else None

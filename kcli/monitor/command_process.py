@@ -21,12 +21,16 @@ from collections.abc import Mapping, Sequence
 from contextlib import ExitStack, suppress
 from typing import IO
 
+import orjson
+
 from kcli.changes.journal import RECEIPTS
 from kcli.client.connection import Connection, contexts
 from kcli.command_line import prompts
+from kcli.command_line.options import RESULT_FILE
 from kcli.command_line.protection import APPROVED, PINNED
 from kcli.command_line.suggestions import SHOWN_OPTIONS
 from kcli.errors import Failure
+from kcli.monitor.command_results import CommandResult
 from kcli.monitor.forms.command import SECRET_FILE, FormCommand
 from kcli.monitor.monitored_cluster import MonitoredCluster
 
@@ -35,7 +39,8 @@ LINES = 50
 COLUMNS = 100
 ESCAPE_SEQUENCE = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 QUESTION = re.compile(r"([^\n]*) \[[yY]/[nN]\]: \Z")
-ANSWERED_QUESTION = re.compile(r"^[^\n]* \[[yY]/[nN]\]: [yn]\n", re.MULTILINE)
+# What precedes a yes is a preview, which must not be read as the result.
+ANSWERED_QUESTION = re.compile(r"\A(?s:.*) \[[yY]/[nN]\]: y\n|^[^\n]* \[[yY]/[nN]\]: n\n", re.MULTILINE)
 
 # What `kcli_arguments` adds, which errors repeat. Nobody else can use that file.
 PRIVATE_OPTIONS = re.compile(r"\s--bootstrap-server\s+\S+\s+--command-config\s+/dev/fd/\d+")
@@ -72,14 +77,23 @@ def unnamed_file(text: str) -> IO[bytes]:
     return file
 
 
+def complete_lines(file: IO[bytes]) -> list[str]:
+    """Return the lines that a command has appended to a file."""
+    return [line.decode() for line in os.pread(file.fileno(), os.fstat(file.fileno()).st_size, 0).split(b"\n")[:-1]]
+
+
 class CommandProcess:
     """A kcli command running in a pseudo-terminal. Raises Failure if it cannot be started.
 
     receipts  a file to which the command adds the entries that it writes to a journal
+    results   an empty file, to which it writes its JSON result
     """
 
-    def __init__(self, command: FormCommand, cluster: MonitoredCluster, receipts: IO[bytes]) -> None:
+    def __init__(
+        self, command: FormCommand, cluster: MonitoredCluster, receipts: IO[bytes], results: IO[bytes]
+    ) -> None:
         self.was_declined = False
+        self._results = results
         self._shown_options = f" {shlex.join(cluster.cluster_options)}".rstrip()
         self._output = b""
         self._answered_output = b""
@@ -103,6 +117,7 @@ class CommandProcess:
             words = [word.replace(SECRET_FILE, f"@/dev/fd/{secret}") for word in command.words]
             arguments, configs = kcli_arguments(words if command.secret else command.words, cluster.connection, files)
             variables = {RECEIPTS: f"/dev/fd/{receipts}", SHOWN_OPTIONS: shlex.join(cluster.cluster_options)}
+            variables[RESULT_FILE] = f"/dev/fd/{self._results.fileno()}"
             variables |= pinned_variables(cluster.connection)
             if cluster.connection.context:
                 variables[contexts.MONITORED_CONTEXT] = cluster.connection.context
@@ -113,7 +128,7 @@ class CommandProcess:
                 stdin=process_end if command.stdin is None else files.enter_context(unnamed_file(f"{command.stdin}\n")),
                 stdout=process_end,
                 stderr=process_end,
-                pass_fds=[configs, secret, receipts],
+                pass_fds=[configs, secret, receipts, self._results.fileno()],
                 start_new_session=True,
                 # The page answers prompts, even if the monitor was started with CI set.
                 env={**os.environ, "TERM": "dumb", prompts.CI: "", **variables},
@@ -122,7 +137,7 @@ class CommandProcess:
 
     @property
     def screen(self) -> tuple[str, str | None]:
-        """The terminal's text without its yes/no prompts, and the pending prompt, if any."""
+        """The terminal's text since the last confirmation, without yes/no prompts; and any pending prompt."""
         output = self._output
         text = PRIVATE_OPTIONS.sub(lambda _: self._shown_options, ANSWERED_QUESTION.sub("", visible_text(output)))
         text = text.replace(f"{prompts.how_to_skip()}\n", "")
@@ -162,6 +177,13 @@ class CommandProcess:
             if time.monotonic() - self._last_output_s >= question_timeout_s:
                 self.answer(yes=False)
         return self._process.wait()
+
+    @property
+    def result(self) -> CommandResult:
+        """The result of a command that has exited. It writes none if it cannot connect, or is killed."""
+        if lines := complete_lines(self._results):
+            return CommandResult(**orjson.loads(lines[-1]))
+        return CommandResult(None, has_failed=self._process.returncode != 0)
 
     def _read_output(self) -> None:
         """Read until all processes that use the terminal have ended."""

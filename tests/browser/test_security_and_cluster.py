@@ -144,7 +144,7 @@ def test_stop_in_a_dialog_cancels_its_moves_and_clears_their_throttles(editor, c
     until(admin.list_partition_reassignments, 60, "the moves")
     editor.press("Stop")
     expect(editor.dialog).to_contain_text("kcli reassign stop")
-    expect(editor.dialog.locator(".outcome")).to_have_text("Done")
+    expect(editor.dialog.locator(".outcome")).to_have_text("Stopped")
     assert not admin.list_partition_reassignments()
     assert b"throttled" not in kcli("configs", "--describe", "--entity-type", "brokers", *cluster.options).stdout
 
@@ -165,7 +165,8 @@ def test_stop_asks_before_it_cancels_the_moves_of_others(editor, cluster, admin,
     expect(editor.dialog).to_contain_text(f"{other}-0 stays on")
     expect(editor.dialog.get_by_role("button", name="Stop reassignments")).to_be_visible()
     assert other in {move.topic for move in admin.list_partition_reassignments()}
-    editor.confirm()
+    editor.press("Stop reassignments")
+    expect(editor.dialog.locator(".outcome")).to_have_text("Stopped")
     assert not admin.list_partition_reassignments()
 
 

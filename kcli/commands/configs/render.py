@@ -146,6 +146,7 @@ def edit_data(edit: ConfigsEdit, *, changed: bool) -> dict[str, object]:
         ],
         "settings": [
             {"name": name, "former": edit.former.get(name), "value": value, "default": edit.defaults.get(name)}
+            | ({} if name in edit.former else {"formerUnknown": True})
             for name, value in edit.new.items()
         ],
     }

@@ -8,6 +8,7 @@ from kcli.access.plan.principals import parse_principal
 from kcli.changes.outcomes import UNKNOWN_NOTE
 from kcli.client.admin import Admin
 from kcli.client.model.tokens import DelegationToken
+from kcli.command_line import options
 from kcli.commands.delegation_tokens import render
 from kcli.errors import Failure, RepeatRejected
 from kcli.presentation import Presentation
@@ -91,6 +92,7 @@ def _change_expiry(admin: Admin, action: str, request: RenewRequest | ExpireRequ
         expires_ms = send_request(_decode_hmac(hmac), period_ms)
     except RepeatRejected:
         print_message(UNKNOWN_NOTE)
+        options.report_uncertain_outcome()
         raise
     text = f"Completed {action} operation. New expiry date : {_format_time(expires_ms)}"
     return Report(text, {"changed": True, "expiresMs": expires_ms})

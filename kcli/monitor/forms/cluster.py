@@ -68,7 +68,6 @@ def _stop_moves(fields: Fields) -> FormCommand:
         ("reassign", "stop"),
         Target("all reassignments in progress"),
         stops="reassign",
-        no_effect=r"\ANo partition is moving\.\n\Z",
         if_failed=MOVES_REMAIN,
     )
 

@@ -29,8 +29,6 @@ from kcli.text.units import format_size
 NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.$-]*")
 RETENTION_MS = ("retention.ms", "log.retention.ms")
 NO_LIMIT = (1 << 63) - 1
-# How the preview of one config shows that its value stays.
-UNCHANGED = r"^  \S+: (.+) -> \1$"
 
 
 def config_value(name: str, value: str) -> str:
@@ -67,8 +65,7 @@ def alter_config(owner: ConfigResource | Entity, owner_options: Words, fields: F
     command = _config_command(("configs", "--alter", *owner_options), config_target(owner, name), name, fields)
     if owner == ConfigResource("broker", ""):
         command = command._replace(meaning=tuple(f"By default: {sentence}" for sentence in command.meaning))
-    # All secrets look alike.
-    return command if is_password(name) else command._replace(no_effect=UNCHANGED)
+    return command
 
 
 def _config_command(words: Words, target: Target, name: str, fields: Fields) -> FormCommand:
@@ -112,10 +109,7 @@ def _copy_configs(fields: Fields) -> FormCommand:
         raise UsageError("Configs cannot be copied from or to a topic whose name begins with '-'")
     configs = tuple(ShownConfigs(ConfigResource("topic", topic)) for topic in topics)
     target = Target(f"the configs of topic {topics[1]}", topics, configs)
-    command = previewed(
-        ("configs", "copy", *topics), target, f"Change the configs of {topics[1]}?", confirmed=("--yes",)
-    )
-    return command._replace(no_effect="^The topics have the same settings")
+    return previewed(("configs", "copy", *topics), target, f"Change the configs of {topics[1]}?", confirmed=("--yes",))
 
 
 FORMS = {

@@ -6,7 +6,6 @@ from kcli.client.model import ConfigResource
 from kcli.doctor.model import Finding
 from kcli.errors import UsageError, few_of
 from kcli.monitor.forms.command import FormCommand, Words
-from kcli.monitor.forms.configs import UNCHANGED
 from kcli.monitor.forms.targets import Target, config_target, topic_target
 from kcli.text import shell_commands
 
@@ -30,7 +29,7 @@ def _command(words: Words) -> FormCommand:
         case ("configs", "--alter", "--entity-type", "topics", "--entity-name", topic, _, change):
             # The finding may be a minute old, so the preview shows the present value.
             target = config_target(ConfigResource("topic", topic), change.partition("=")[0])
-            return FormCommand(words, target, QUESTION, dry_run=True, no_effect=UNCHANGED)
+            return FormCommand(words, target, QUESTION, dry_run=True)
     if "--topic" not in words:
         return FormCommand(words, Target("the whole cluster"), QUESTION)
     # kcli reassign gets its topics as a regular expression.

@@ -28,7 +28,7 @@ def _reset(fields: Fields) -> FormCommand:
     else:
         selection = (*option("--group", group), *_scope(fields))
         words = ("consumer-groups", "--reset-offsets", *selection, *_position(fields), "--execute")
-    return FormCommand(words, target, resets=group, no_effect=r"No\soffset\schanges\.$")
+    return FormCommand(words, target, resets=group)
 
 
 def _is_kafka_time(time: str) -> bool:

@@ -1,6 +1,7 @@
 // The dialog of every change. Its form stands for a kcli command, which is shown while the user types. The monitor runs
 // the command's preview, and the change only after the user has answered its question.
 import { currentView } from "./address.js";
+import { ButtonRow } from "./button-row.js";
 import { el, newId, rememberFocus, show } from "./dom.js";
 import { withFieldNames } from "./field-names.js";
 import { formFields } from "./form.js";
@@ -11,6 +12,7 @@ const STATUS_INTERVAL_MS = 150;
 const SLOW_AFTER_MS = 3000; // a command that takes longer is asked for its output less often
 const SLOW_INTERVAL_MS = 1000;
 export const CHANGED = "kcli-changed"; // the event after a command has ended
+const DRY_RUN_END = /^Nothing was changed\.\n?$/m; // above a question, it would read like a result
 export const STATES = {
   running: ["neutral", "Running"],
   asking: ["warning", "Awaiting confirmation"],
@@ -67,7 +69,7 @@ class ChangeDialog {
     this.target = el("p", { class: "target" });
     this.meaning = el("div", { class: "meaning", "aria-live": "polite" });
     this.result = el("div", { role: "status" });
-    this.buttons = el("div", { class: "buttons" });
+    this.buttons = new ButtonRow();
     const titleId = newId();
     const onsubmit = (event) => {
       event.preventDefault();
@@ -75,7 +77,9 @@ class ChangeDialog {
     };
     const title = el("h2", { id: titleId }, change.title, " ", el("span", { class: "cluster" }, "at ", shownCluster()?.description));
     const content = [title, change.about && el("p", {}, change.about), this.fieldset, this.line, this.target, this.meaning];
-    this.dialog = el("dialog", { "aria-labelledby": titleId, onclose: () => this.closed() }, el("form", { onsubmit }, content, this.result, this.buttons));
+    this.dialog = el("dialog", { "aria-labelledby": titleId, onclose: () => this.closed() }, el("form", { onsubmit }, content, this.result, this.buttons.root));
+    this.resizing = new ResizeObserver(() => this.buttons.avoidClickedPlace());
+    this.resizing.observe(this.dialog.firstChild);
     document.body.append(this.dialog);
     this.dialog.showModal();
   }
@@ -132,8 +136,8 @@ class ChangeDialog {
   showButtons(state, ...buttons) {
     if (this.buttonsState === state) return;
     this.buttonsState = state;
-    this.buttons.replaceChildren(...buttons.filter(Boolean));
-    ((state === "form" && this.fieldToFill) || this.buttons.firstChild).focus();
+    this.buttons.replace(buttons.filter(Boolean));
+    ((state === "form" && this.fieldToFill) || this.buttons.root.firstChild).focus();
   }
 
   // The monitor checks the context's name before it runs a preview.
@@ -164,7 +168,7 @@ class ChangeDialog {
       this.showStatus(status);
     } catch (error) {
       if (request !== this.lastRequest) return;
-      const message = el("p", { class: "trouble" }, error.message);
+      const message = el("p", { class: "trouble" }, this.inPageWords(error.message));
       if (endpoint === "run") {
         refreshSession().catch(() => null); // the context may have become protected
         return this.showForm(message);
@@ -176,37 +180,46 @@ class ChangeDialog {
 
   // Stop has started a second command, which cancels the reassignments of the first.
   showCancellation() {
-    this.meaning.before(el("p", { class: "notice" }, "The command is stopped. Its reassignments continue unless kcli reassign stop succeeds."));
+    this.notice = el("p", { class: "notice" }, "The command is stopped. Its reassignments continue unless kcli reassign stop succeeds.");
+    this.meaning.before(this.notice);
     this.change = { ...this.change, confirm: "Stop reassignments", danger: true };
     this.startedValues = null;
     this.isOwn = true;
   }
 
   showStatus(status) {
-    const { id, state, output, question, line, target, meaning } = (this.status = status);
+    const { id, state, output, question, line, target, meaning, summary } = (this.status = status);
     const isOver = state !== "running" && state !== "asking";
     if (isOver && state !== "declined") document.dispatchEvent(new Event(CHANGED));
     if (!this.dialog.open) return state === "running" ? this.askAgain() : this.declineIfOwn();
-    if (!isOver) this.askAgain();
+    if (isOver) this.notice?.remove();
+    else this.askAgain();
     if (!this.startedValues) show(this.line, commandLine(line));
     show(this.target, "Target: ", el("b", { class: "name" }, target));
     this.showMeaning(meaning);
-    const printed = withFieldNames(this.change.reword?.(output) ?? output).trimEnd().replaceAll("\t", "  ");
+    const shown = isOver ? output : output.replace(DRY_RUN_END, "");
+    const printed = this.inPageWords(this.change.reword?.(shown) ?? shown).trimEnd().replaceAll("\t", "  ");
     const style = [state !== "running" && "preview", this.change.warns && "notice"].filter(Boolean).join(" ");
     const text = printed ? el("pre", { tabindex: 0, class: style }, withTables(printed)) : null;
-    const outcome = el("p", { class: "outcome" }, question ?? badge(...STATES[state]));
+    const sentences = summary.filter((sentence) => !output.includes(sentence)).map((sentence) => el("p", {}, this.inPageWords(sentence)));
+    const outcome = [sentences, el("p", { class: "outcome" }, question ?? badge(...STATES[state]))];
     const canEdit = this.startedValues && this.hasInputs;
     if (state === "declined" && this.startedValues) return canEdit ? this.showForm() : this.dialog.close();
     if (["failed", "unneeded"].includes(state) && this.startedValues && !status.undo) return this.showForm(text, outcome);
     show(this.result, text, state === "done" && this.change.after?.(output), outcome);
     if (state === "running") this.result.querySelector("pre")?.scrollTo(0, 1e9);
     // In a long form, a new question or result would be out of sight.
-    if (this.buttonsState !== `${state} ${question}`) this.dialog.scrollTo(0, this.dialog.scrollHeight);
-    this.showButtons(`${state} ${question}`, ...this.commandButtons(status, id));
+    const buttonsState = `${id} ${state} ${question}`;
+    if (this.buttonsState !== buttonsState) this.dialog.scrollTo(0, this.dialog.scrollHeight);
+    this.showButtons(buttonsState, ...this.commandButtons(status, id));
+  }
+
+  inPageWords(text) {
+    return withFieldNames(text, this.change.inputs ?? []);
   }
 
   commandButtons({ state, undo }, id) {
-    if (state === "running") return [this.closeButton(), button("Stop", () => this.send("stop", { id }))];
+    if (state === "running") return [this.closeButton(), button("Stop", (event) => event.detail < 2 && this.send("stop", { id }))];
     if (state === "asking") {
       const confirm = (event) => event.detail < 2 && this.send("answer", { id, yes: true }); // not by a double click
       const style = { class: this.change.danger ? "primary danger" : "primary" };
@@ -235,6 +248,7 @@ class ChangeDialog {
 
   closed() {
     this.dialog.remove();
+    this.resizing.disconnect();
     document.removeEventListener(SESSION_CHANGED, this.onSessionChange);
     if (!document.querySelector("dialog")) this.restoreFocus();
     const isInSameView = currentView() === this.view;

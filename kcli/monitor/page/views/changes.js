@@ -12,7 +12,7 @@ const buttons = ({ id, command, hasOutput, undo, isUndone }) => [
 ];
 
 const COLUMNS = [
-  { title: "Command", field: "command", cell: (row) => [el("code", {}, row.command), row.target && el("small", {}, "Target: ", row.target), el("small", { class: "narrow" }, `${row.user}, ${formatTime(row.time)}`)] },
+  { title: "Command", field: "command", cell: (row) => [el("code", {}, row.command), row.target && el("small", {}, "Target: ", row.target), row.summary.map((sentence) => el("small", {}, sentence)), el("small", { class: "narrow" }, `${row.user}, ${formatTime(row.time)}`)] },
   { title: "User", field: "user", cell: (row) => el("span", { class: "user", title: row.address }, row.user), wide: true },
   { title: "Time", field: "time", format: formatTime, number: true, wide: true },
   { title: "Result", field: "event", cell: (row) => badge(...(STATES[row.event] ?? STATES.unknown)) },

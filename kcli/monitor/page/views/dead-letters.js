@@ -65,13 +65,13 @@ export function deadLetters(root) {
     } catch (error) {
       if (error.name === "AbortError") return;
       hasFailed = true;
-      return table.showReason(withFieldNames(error.message));
+      return table.showReason(withFieldNames(error.message, INPUTS));
     }
     const hasLetters = result.groups.some(({ origin, exception }) => origin || exception);
     if (hasLetters || !result.count) table.show(result.groups);
     else table.showReason(`None of its ${countOf(result.count, "record")} has dead-letter headers. If they use custom headers, enter the names.`);
     replayAll.hidden = !result.groups.some(({ origin }) => origin);
-    show(table.footer, hasLetters && result.notices.map((text) => note(withFieldNames(text))), terminalLines(result.line));
+    show(table.footer, hasLetters && result.notices.map((text) => note(withFieldNames(text, INPUTS))), terminalLines(result.line));
   }
   const onsubmit = (event) => {
     event.preventDefault();
