@@ -119,6 +119,7 @@ def test_the_audit_log_of_3_0_0_has_the_target_and_the_undo(tmp_path: Path) -> N
     (entry,) = AuditLog(str(tmp_path)).commands("372wcpzYSBCfxoZHcr2nkQ")
     assert (entry["time"], entry["event"], entry["target"]) == ("2027-01-08T20:31:09.785Z", "done", "topic aunew")
     assert entry["undo"] == {"form": "undo", "journal": "topics", "entry": "20270108-203109"}
+    assert entry["summary"] == []
 
 
 def test_steps_run_until_one_fails_and_keep_their_output(tmp_path: Path) -> None:
