@@ -50,6 +50,11 @@ JOURNAL_OF_3_0 = JOURNAL_OF_2_0 | {
 }
 # A complete copy of three records, whose target has rejected the second.
 COMPLETE_JOURNAL_OF_3_0 = json.loads(Path(__file__).with_name("journal_of_3_0_0.json").read_text())
+# A copy that has created its target, and one that has moved the group billing.
+JOURNALS_OF_3_1 = [
+    json.loads(Path(__file__).with_name(name).read_text())
+    for name in ("journal_of_3_1_0.json", "journal_of_3_1_0_with_groups.json")
+]
 
 
 def placed(partitioner: str | None, key_count: int = 60) -> dict[int, set[bytes]]:
@@ -99,7 +104,9 @@ def test_a_hash_is_recognized_before_the_new_partitions_of_a_topic_have_records(
     assert recognize(placed(LIBRDKAFKA), 7) == ("consistent", 60, 60)
 
 
-@pytest.mark.parametrize("document", [JOURNAL_OF_1_2, JOURNAL_OF_2_0, JOURNAL_OF_3_0, COMPLETE_JOURNAL_OF_3_0])
+@pytest.mark.parametrize(
+    "document", [JOURNAL_OF_1_2, JOURNAL_OF_2_0, JOURNAL_OF_3_0, COMPLETE_JOURNAL_OF_3_0, *JOURNALS_OF_3_1]
+)
 def test_the_journal_of_each_release_is_saved_again_unchanged(document) -> None:
     validate(document, SCHEMA)
     saved = json.loads(json.dumps(journal.to_document(journal.from_document(document))))
@@ -120,9 +127,11 @@ def test_a_journal_of_3_0_has_not_counted_the_copies_in_another_partition_count(
 
 
 def test_a_journal_has_the_moved_groups_the_created_topics_and_a_time() -> None:
-    moved = {"billing": {"source": [["a", 0, 7]], "target": [["b", 0, 5], ["b", 1, 0]]}}
-    fields = {"movedGroups": moved, "createdTopics": ["b"], "caughtUpMs": 1000}
-    test_the_journal_of_each_release_is_saved_again_unchanged(JOURNAL_OF_3_0 | fields)
+    created, moved = map(journal.from_document, JOURNALS_OF_3_1)
+    assert (created.history.created_topics, moved.caught_up_ms) == ({"history"}, 1799553692712)
+    assert moved.history.moved_groups == {
+        "billing": ({("orders", 0): 600, ("orders", 1): 600}, {("archive", 0): 600, ("archive", 1): 600})
+    }
 
 
 def test_a_journal_has_the_partitioners_and_the_ends_of_ranges() -> None:

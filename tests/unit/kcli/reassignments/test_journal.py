@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kcli.client.model.moves import ANY, TargetReplicas
-from kcli.reassignments import journal
+from kcli.reassignments import journal, started_moves
 from kcli.reassignments.live_entry import LiveEntry
 from kcli.reassignments.runs import policy
 
@@ -59,3 +59,17 @@ def test_a_run_rereads_its_entry_only_after_a_change():
         assert live.read_if_changed() is None
         journal.JOURNAL.complete(entry_id, stop_requested=True)
         assert live.read_if_changed().stop_requested
+
+
+def test_a_killed_run_of_3_1_0_has_its_plan_and_its_started_moves():
+    """`apply --batch-size 1` was killed during the first of two moves."""
+    directory = Path(journal.JOURNAL.directory)
+    directory.parent.mkdir(parents=True, exist_ok=True)
+    Path(__file__).with_name("stored_by_3_1_0").copy(directory)
+    (entry,) = journal.recent_entries("t5pKxr9SSvCJPB3Mn8JJHg")
+    assert [target.topic_partition for target in entry.plan] == [("moved", 0), ("moved", 1)]
+    assert started_moves.read(entry.id) == {("moved", 0)}
+
+
+def test_an_entry_without_a_list_has_no_started_moves():
+    assert started_moves.read(save()) == set()

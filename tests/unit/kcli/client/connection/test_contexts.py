@@ -32,6 +32,23 @@ def test_saved_contexts_are_loaded_unchanged(config: Path) -> None:
     assert contexts.load() == Contexts(None, {})
 
 
+@pytest.mark.parametrize("release", ["3_0_0", "3_1_0"])
+def test_the_contexts_of_each_release_are_saved_again_unchanged(config: Path, release: str) -> None:
+    sample = Path(__file__).with_name(f"contexts_of_{release}.toml")
+    sample.copy(config)
+    contexts.save(contexts.load())
+    assert config.read_text() == sample.read_text()
+
+
+def test_a_stored_context_for_kubernetes_has_its_cluster_id(config: Path) -> None:
+    Path(__file__).with_name("contexts_of_3_1_0.toml").copy(config)
+    source = contexts.cluster_source("shop")
+    assert ([*source.route_configs.values()], source.cluster_id) == (
+        ["kubernetes://dev/kafka"],
+        "t5pKxr9SSvCJPB3Mn8JJHg",
+    )
+
+
 def test_saving_contexts_keeps_a_symlinked_config_file_a_symlink(config: Path, tmp_path: Path) -> None:
     """Config files are often kept together in a separate directory."""
     config.symlink_to(tmp_path / "kept.toml")
