@@ -21,8 +21,12 @@ jobs:
       - uses: actions/setup-python@v7
         with:
           python-version-file: .python-version
+      # The runner's pipx uses the system's Python, which is too old for kcli's build.
       - name: Build the sdist
-        run: pipx run --spec build pyproject-build --sdist && pipx run twine check --strict dist/*
+        run: |
+          python -m pip install --quiet build twine
+          python -m build --sdist
+          python -m twine check --strict dist/*
       - name: Check the version
         run: |
           test -f "dist/kcli_kafka-$GITHUB_REF_NAME.tar.gz"
