@@ -1,4 +1,4 @@
-"""python -m benchmarks.page: run the benchmarks of docs/performance.md, and write its tables.
+"""python -m benchmarks.page: run the benchmarks of docs/performance.md, and write its tables and the README's.
 
 results.json has the published rows of each part, with the run that measured them. A part replaces its rows when it has
 finished, so one that fails, or that `--only` leaves out, keeps those of its earlier run.
@@ -23,6 +23,7 @@ from tests.support import ROOT
 from tests.support.apache_kafka import kafka
 
 PAGE = ROOT / "docs" / "performance.md"
+README = ROOT / "README.md"
 RESULTS = ROOT / "benchmarks" / "results.json"
 
 
@@ -51,7 +52,7 @@ def main() -> int:
         else:
             results[name] = PartResult(run, lines)
             publish(results)
-            say(f"{name} took {monotonic() - started_s:.0f} s. Wrote {PAGE.relative_to(ROOT)}.")
+            say(f"{name} took {monotonic() - started_s:.0f} s. Wrote {PAGE.relative_to(ROOT)} and {README.name}.")
     if missing:
         only = " ".join(f"--only {name}" for name in missing)
         say(f'Not measured: {", ".join(missing)}. To try again: make bench-page BENCH="{only}"')
@@ -65,6 +66,7 @@ def published_results() -> Results:
 def publish(results: Results) -> None:
     RESULTS.write_text(tables.to_json(results))
     PAGE.write_text(tables.fill(PAGE.read_text(), tables.blocks(results)))
+    README.write_text(tables.fill(README.read_text(), tables.readme_blocks(results)))
 
 
 def _software(part_names: Iterable[str]) -> str:

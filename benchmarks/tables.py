@@ -10,6 +10,13 @@ from benchmarks.support.rounds import Row, Table
 
 # A generated block begins with a comment that gives its name.
 BLOCK = re.compile(r"(<!-- bench-page: (?!end )(\w+) -->\n).*?(<!-- bench-page: end -->)", re.DOTALL)
+# The rows that the README repeats. Each compares kcli with Apache Kafka.
+HEADLINE_ROWS = (
+    (Table.TOOLS, "Run time of `topics --describe`, 1 topic"),
+    (Table.PERF_TESTS, "Throughput of `producer-perf-test`; Kafka's in a warm JVM"),
+    (Table.BROKER, "Time from an empty directory to the first consumed record"),
+    (Table.BROKER, "Memory of a broker after the throughput tests"),
+)
 
 
 class Run(NamedTuple):
@@ -95,6 +102,13 @@ def blocks(results: Results) -> dict[str, str]:
     return {table.value: _table(table, parts, runs) for table in Table} | {
         "run": _markdown(("Run", "Date", "Machine", "Software", "Command"), rows)
     }
+
+
+def readme_blocks(results: Results) -> dict[str, str]:
+    """The README's generated block: the headline rows that have been measured, without their ranges."""
+    lines = {(line.table, line.what): line for part in results.values() if part for line in part.lines}
+    rows = [_cells(lines[row]._replace(spread=())) for row in HEADLINE_ROWS if row in lines]
+    return {"headline": _markdown(("Benchmark", "kcli", "Apache Kafka", "Ratio"), rows)}
 
 
 def _lines_of(table: Table, parts: Sequence[PartResult]) -> list[tuple[Run, Line]]:

@@ -1,8 +1,21 @@
 """The tables that `make bench-page` writes from the results of its runs."""
 
-from benchmarks.page import PAGE, published_results
+from benchmarks import page
+from benchmarks.page import PAGE, README, published_results
 from benchmarks.support.rounds import Row, Table
-from benchmarks.tables import BLOCK, Line, PartResult, Results, Run, blocks, fill, from_json, to_json
+from benchmarks.tables import (
+    BLOCK,
+    HEADLINE_ROWS,
+    Line,
+    PartResult,
+    Results,
+    Run,
+    blocks,
+    fill,
+    from_json,
+    readme_blocks,
+    to_json,
+)
 
 AHEAD = Row("produced", "MB/s", ([1200, 1500, 1300], [600, 500, 650]), True, table=Table.BROKER)
 DETAIL = Row("memory", "MB", ([45], [900]), table=Table.BROKER)
@@ -58,9 +71,24 @@ def test_the_page_shows_the_published_results() -> None:
     assert fill(text, blocks(published_results())) == text
 
 
+def test_the_readme_shows_every_headline_row_of_the_published_results() -> None:
+    text = README.read_text()
+    assert fill(text, readme_blocks(published_results())) == text
+    assert [what for _, what in HEADLINE_ROWS if f"| {what} " not in text] == []
+
+
+def test_a_new_result_reaches_the_page_and_the_readme(tmp_path, monkeypatch) -> None:
+    for name in ("PAGE", "README", "RESULTS"):
+        monkeypatch.setattr(page, name, getattr(page, name).copy_into(tmp_path))
+    what = "Time from an empty directory to the first consumed record"
+    page.publish(published_results() | run_with(**{"first-record": [Row(what, "s", ([2], [8]), table=Table.BROKER)]}))
+    for path in (page.PAGE, page.README):
+        assert f"| {what} | 2.0 s | 8.0 s | 4.0x |" in path.read_text().splitlines()
+
+
 def test_only_the_generated_blocks_of_a_page_are_replaced() -> None:
-    page = "Before.\n<!-- bench-page: sql -->\n{}<!-- bench-page: end -->\nAfter.\n"
-    assert fill(page.format("old\n"), {"sql": "new"}) == page.format("\nnew\n\n")
+    text = "Before.\n<!-- bench-page: sql -->\n{}<!-- bench-page: end -->\nAfter.\n"
+    assert fill(text.format("old\n"), {"sql": "new"}) == text.format("\nnew\n\n")
 
 
 def test_the_page_has_a_marker_for_every_generated_block() -> None:

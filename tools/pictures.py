@@ -17,8 +17,8 @@ ORDERS = 3000
 # Records a second, each for one minute: the charts show at least five.
 RATES = (400, 900, 1500, 700, 1000)
 
-# Lines of the quick start: the shell has a cluster already, and Kafka's own formats are wider than the picture.
-NOT_DRAWN = ("kcli cluster ", "kcli topics --describe ", "cat ")
+# The lines of the README's local cluster that fit on its first screen. The shell has a cluster already.
+DRAWN = ("kcli topics create ", "seq ", "kcli consume ", "kcli reassign generate ", "kcli reassign execute ")
 COLUMNS = 80
 # In pixels, for a font of 14.
 LINE_HEIGHT = 19
@@ -58,11 +58,11 @@ def picture_of_the_page(shell: Shell) -> None:
 
 
 def picture_of_a_terminal(shell: Shell) -> None:
-    """Run the README's quick start, and draw it."""
+    """Run the README's first commands for a local cluster, and draw them."""
     (quick_start,) = code_blocks((ROOT / "README.md").read_text(), "sh")
     lines = []
     for command in quick_start.splitlines():
-        if command and not command.startswith(NOT_DRAWN):
+        if command.startswith(DRAWN):
             lines += [f"$ {command}", *shell.output_on_terminal(command, COLUMNS).split("\n")]
     (PICTURES / "terminal.svg").write_text(terminal_svg(lines[:-1]))
 
