@@ -28,7 +28,7 @@ RECIPE_COMMAND = "kcli topics leaders orders --broker 1"
 # Names that cannot appear in the code: those of other programs, and those built at run time.
 NOT_IN_THE_CODE = re.compile(
     r"kafka_\w+|https?_proxy|no_proxy|SSL_CERT_\w+|TIMESTAMPTZ_NS|TLSV13_\w+|KafkaContainer.*|nextInt.*|Set\.copyOf"
-    r"|--backend.*|--prefer-binary|shouldClientThrottle|keySchema|\w+_"
+    r"|--backend.*|--prefer-binary|--reinstall|shouldClientThrottle|keySchema|\w+_"
 )
 
 # The changelog describes earlier versions. tests/unit/server/metrics/test_own_board.py compares the other with a node.
