@@ -70,3 +70,9 @@ def test_watch_fits_the_height_of_the_terminal(capsys, monkeypatch):
     monkeypatch.setenv("LINES", "4")
     list_view.watch(lambda: Report("1\n2\n3\n4\n5\n", None), VIEW, interval_s=0, times=2)
     assert capsys.readouterr().out == "1\n2\nand 3 more\n"
+
+
+def test_a_view_tells_the_texts_with_which_one_column_is_compared():
+    options = ListOptions(where=("topic=a*", "size>1", "topic!=ab"))
+    report = show_list(None, TOPICS, options, PIPE, lambda view: Report("", view.compared_texts("topic")))
+    assert report.data == ["a*", "ab"]

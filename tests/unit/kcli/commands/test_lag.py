@@ -155,3 +155,13 @@ def test_watching_on_a_terminal_shows_the_rates(world: World, tmp_path: Path) ->
 
 def test_groups_are_selected_by_their_state(world: World, tmp_path: Path) -> None:
     assert run(["groups", "list", "--where", "state=Dead", "--columns", "group"], world, tmp_path)[1:] == ("", 0)
+
+
+def test_the_second_update_on_a_terminal_has_the_rate_since_the_first(world: World, tmp_path: Path) -> None:
+    out, _, _ = run(
+        ["lag", "--watch", "--interval", "0.01", "--times", "2", "--columns", "group,in/s"],
+        world,
+        tmp_path,
+        columns=100,
+    )
+    assert [line.split() for line in out.splitlines() if line.startswith("app")] == [["app", "?"], ["app", "0.0"]]
