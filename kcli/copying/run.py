@@ -70,8 +70,11 @@ class _CopyRun:
         creator = TargetCreator(request, clusters)
         clusters.target_configs |= {name: dict(creation.configs) for name, creation in creator.planned.items()}
         run_journal = None if creator.planned else self._open_journal()
-        earlier = load_state(run_journal) if run_journal and not request.restart else None
-        discarded = _readable_state(run_journal) if run_journal and request.restart else None
+        earlier = discarded = None
+        if run_journal and request.restart:
+            discarded = _readable_state(run_journal)
+        elif run_journal:
+            earlier = load_state(run_journal)
         # A transaction that ends after the ranges are chosen has still cut them short.
         self._check_open_transactions()
         started_ms = wall_clock_ms()

@@ -399,6 +399,70 @@ def test_a_group_that_was_reset_in_the_target_is_moved_again(user) -> None:
 
 
 @pytest.mark.long
+def test_a_moved_group_gets_offsets_in_partitions_that_the_target_has_gained(user) -> None:
+    source, target = user.topic(VALUES), user.topic(partitions=2)
+    line = f"{source} --to-topic {target} --groups {source}"
+    user.commit(source, source, 20)
+    user.copy(line)
+    user.kcli(f"topics alter {target} --partitions 3 --yes")
+    user.copy(line)
+    assert user.committed(source, target, 3) == [20, 0, 0]
+
+
+@pytest.mark.long
+def test_a_group_that_commits_while_its_position_is_searched_is_not_moved(cluster, operator) -> None:
+    source, target = operator.topic(VALUES), operator.topic()
+    operator.copy(f"{source} --to-topic {target}")
+    operator.commit(source, source, 5)
+    line = f"copy {source} --to-topic {target} --groups {source} -b {cluster.bootstrap}"
+    with (
+        cluster.fault("Fetch", topic=target, hold=True, times=1) as fault,
+        RunningKcli(*line.split(), XDG_STATE_HOME=str(operator.home)) as running,
+    ):
+        fault.wait()
+        operator.commit(source, source, 8)
+        fault.release()
+        result = running.wait()
+    assert (result.returncode, b"committed other offsets in the source meanwhile" in result.stderr) == (1, True)
+    assert operator.committed(source, target) == [confluent_kafka.OFFSET_INVALID]
+
+
+@pytest.mark.long
+def test_a_group_that_begins_to_consume_another_copied_topic_is_not_moved(cluster, operator) -> None:
+    """The checks before the copy have not covered that topic."""
+    first, second = operator.topic(VALUES), operator.topic(VALUES)
+    operator.commit(first, first, 5)
+    line = f"copy {first} {second} --to-prefix new- --create --groups {first} -b {cluster.bootstrap}"
+    with (
+        cluster.fault("InitProducerId", hold=True, times=1) as fault,
+        RunningKcli(*line.split(), XDG_STATE_HOME=str(operator.home)) as running,
+    ):
+        fault.wait()
+        operator.commit(first, second, 8)
+        fault.release()
+        result = running.wait()
+    assert (result.returncode, b"committed other offsets in the source meanwhile" in result.stderr) == (1, True)
+    assert operator.committed(first, f"new-{first}") == [confluent_kafka.OFFSET_INVALID]
+
+
+@pytest.mark.long
+def test_a_group_whose_members_in_the_target_are_unknown_is_not_moved(user, cluster, operator) -> None:
+    source, target = user.topic(VALUES), operator.topic()
+    user.commit(source, source, 5)
+    line = f"{source} --to-topic {target} --to-bootstrap-server {cluster.bootstrap} --groups {source}"
+    with cluster.fault("ConsumerGroupDescribe", error="GROUP_AUTHORIZATION_FAILED"):
+        assert "authoriz" in user.refusal(line).lower()
+    assert consume(cluster.bootstrap, target) == []
+
+
+@pytest.mark.long
+def test_restart_can_create_its_target(user) -> None:
+    source = user.topic(VALUES)
+    user.copy(f"{source} --to-prefix new- --create --restart")
+    assert [record.value for record in consume(user.bootstrap, f"new-{source}")] == VALUES
+
+
+@pytest.mark.long
 def test_a_group_follows_to_more_partitions_if_all_partitions_of_the_source_are_named(user) -> None:
     source, target = user.topic(VALUES), user.topic(partitions=2)
     user.commit(source, source, 20)

@@ -1,4 +1,4 @@
-"""Placing new topics for a user to whom the brokers do not report their default counts."""
+"""Placing new topics by their rules, without guessing or replacing what the user has chosen."""
 
 from collections.abc import Sequence
 
@@ -28,3 +28,11 @@ def test_unknown_default_counts_are_not_guessed() -> None:
     (placed,) = placement.place_topics([NewTopic("audit", partitions=2, replication_factor=1)])
     assert isinstance(placed, NewTopic)
     assert sorted(placed.assignment) == [(2,), (3,)]
+
+
+def test_a_topic_keeps_the_assignment_that_it_has() -> None:
+    world = World()
+    world.brokers = {number: Broker(number, "host", 9092) for number in (1, 2, 3)}
+    placement = TopicPlacement(world, RulesFile("rules.json", "prod", (RULE,)), {"audit": RULE})
+    topic = NewTopic("audit", assignment=((1,), (1,)))
+    assert placement.place_topics([topic]) == [topic]

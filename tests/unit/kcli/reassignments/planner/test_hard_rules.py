@@ -288,6 +288,12 @@ def test_a_leader_of_a_rule_gets_a_replica_of_every_partition(racks, planner):
     assert (misplaced_partitions(after), apply_rules(after, rules)) == ([], {})
 
 
+@pytest.mark.parametrize(("max_bytes", "leader"), [(GB, 3), (GB - 1, 0)])
+def test_a_leader_of_a_rule_gets_a_replica_that_just_fits_the_limit_of_bytes(max_bytes, leader):
+    layout = with_rules(cluster("....", [(0, 1)], [GB]), [PlacementRule("t", leaders=(3,))])
+    assert layout.after(balance(layout, max_bytes=max_bytes)).partitions[T0][0] == leader
+
+
 def test_a_leader_in_maintenance_gets_no_replica():
     rules = [PlacementRule("t", leaders=(3,))]
     layout = with_rules(cluster("abcd", [(0, 1)]), rules).with_policy(drained=frozenset({3}))
