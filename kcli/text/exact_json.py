@@ -1,6 +1,8 @@
 """JSON text to values and back, without losing digits of long numbers."""
 
 import json
+from collections.abc import Sequence
+from itertools import chain
 
 import orjson
 
@@ -25,7 +27,20 @@ class LongFraction(float):
 
 def loads(text: bytes) -> JsonValue:
     """Parse JSON without rounding long numbers. Raises ValueError."""
-    value: JsonValue = orjson.loads(text)  # also the stricter of the two parsers
+    return _without_rounding(text, orjson.loads(text))  # also the stricter of the two parsers
+
+
+def loads_all(texts: Sequence[bytes]) -> list[JsonValue]:
+    """Return the result of `loads` for each text. Usually, one check for long numbers serves all texts."""
+    values = list(map(orjson.loads, texts))
+    are_objects = {*map(type, values)} == {dict}
+    if are_objects and _EXACT_TYPES.issuperset(map(type, chain.from_iterable(map(dict.values, values)))):
+        return values
+    return list(map(_without_rounding, texts, values, strict=True)) if has_long_number(b"\n".join(texts)) else values
+
+
+def _without_rounding(text: bytes, value: JsonValue) -> JsonValue:
+    """Return the value that orjson has made of a text, or parse the text again if a number may be rounded."""
     if isinstance(value, dict) and _EXACT_TYPES.issuperset(map(type, value.values())):
         return value
     if has_long_number(text):

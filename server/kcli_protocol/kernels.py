@@ -8,7 +8,7 @@ interpreted, with the same results.
 from binascii import crc32
 from importlib.machinery import EXTENSION_SUFFIXES, PathFinder
 
-NAMES = ("batch_kernel", "record_kernel")
+NAMES = ("batch_kernel", "line_kernel", "record_kernel")
 SOURCES = f"{__file__.removesuffix('kernels.py')}records"
 BUILDS = f"{SOURCES}/compiled"
 COMPILER_OPTIONS = ("-O3", "-g0")

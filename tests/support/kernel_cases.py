@@ -20,11 +20,12 @@ ANY_TIME = -(1 << 63), (1 << 63) - 1
 
 class Kernels(NamedTuple):
     batch: Any
+    line: Any
     record: Any
 
 
 def load(path_of: Callable[[str], str]) -> Kernels:
-    """Load both kernels from the files that `path_of` returns for their names, beside those that kcli has imported."""
+    """Load the kernels from the files that `path_of` returns for their names, beside those that kcli has imported."""
 
     def module(name: str) -> ModuleType:
         spec = spec_from_file_location(f"kcli_protocol.records.{name}", path_of(name))
@@ -107,7 +108,7 @@ def attributes_of(instance: object, names: str) -> list[Any]:
 
 def outcomes(loaded: Kernels, data: bytes) -> dict[str, object]:
     """Give the data to each function that reads bytes, and return its result or its error."""
-    batch, record = loaded
+    batch, line, record = loaded
     view = memoryview(data)
     body = data[HEADER_SIZE:]
     all_fields = [record.KEY, b"|", record.VALUE, record.OFFSET, record.TIMESTAMP, record.KEY_SIZE, record.VALUE_SIZE]
@@ -129,13 +130,24 @@ def outcomes(loaded: Kernels, data: bytes) -> dict[str, object]:
             record.put_record(out, read.offset, read.timestamp, NOW_MS, content)
         return out
 
+    def split() -> list[Any]:
+        """The first bytes choose the delimiter, the separator and the null marker."""
+        lines, rest = line.find_lines(data[4:], data[: 1 + len(data) % 2] or b"\n")
+        pairs = line.split_pairs(lines, data[2 : 3 + len(data) // 2 % 2]) or ([], [])
+        columns = [line.with_nulls(column, data[3 : 3 + len(data) % 3]) for column in (lines, *pairs)]
+        return [rest, *map(list, columns), *map(line.size_range, columns), line.murmur2_partitions(pairs[0], 7)]
+
     def fill() -> list[Any]:
-        keys, values = record.split_pairs(data.split(b"\2"), b"\0") or ([data], [None])
+        lines, _ = line.find_lines(data, b"\2")
+        keys, values = line.split_pairs(lines, b"\0") or (lines, lines)
+        headers = record.header_lists([(("name", value),) for value in values[: len(data) % 2 * len(values)]])
         writers = [record.RecordWriter(NOW_MS), record.RecordWriter(-(1 << 63))]
         for writer in writers:
             writer.max_size = 300
-        stop = record.fill_batches(writers, record.murmur2_partitions(keys, 2), keys, values, 0, NOW_MS, "mark")
-        return [stop, record.max_size(values), *((writer.records(), writer.marks) for writer in writers)]
+        filler = record.BatchFiller(keys, line.with_nulls(values, b""), headers, [NOW_MS], "mark")
+        stop = filler.fill_by_partition(writers, line.murmur2_partitions(keys, 2)), filler.index
+        writers[0].max_size = 900
+        return [stop, filler.fill(writers[0]), *((writer.records(), writer.marks) for writer in writers)]
 
     calls: dict[str, Callable[[], object]] = {
         "skip": lambda: batch.skip_batches(view),
@@ -153,6 +165,7 @@ def outcomes(loaded: Kernels, data: bytes) -> dict[str, object]:
         "bytes": lambda: record.record_bytes(record.RecordReader(data)),
         "copy": copy,
         "encode": encode_again,
+        "lines": split,
         "fill": fill,
     }
     results: dict[str, object] = {}

@@ -1,6 +1,6 @@
 """Holds back the lines of `produce --rate` until they are due, while the producer continues to send."""
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
 
 from kcli.client.pipeline.network import Network
@@ -44,7 +44,7 @@ class PacedInput:
         """How many lines were taken from the input, but have not reached the producer."""
         return self._line_count - (self._ledger.next_line - 1)
 
-    def lines(self, chunks: Iterable[list[bytes]]) -> Iterator[list[bytes]]:
+    def lines(self, chunks: Iterable[Sequence[bytes]]) -> Iterator[Sequence[bytes]]:
         """Yield the lines of `chunks` as they become due, until `stopped`. Raises Failure."""
         for chunk in chunks:
             self._line_count += len(chunk)

@@ -1,6 +1,6 @@
 """Reading whole lines from standard input, while the producer continues to send."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from errno import EIO
 
 from kcli.client.pipeline.network import FOREVER_MS, Network
@@ -58,7 +58,7 @@ def lines(
     *,
     is_paced: bool = False,
     gathers: bool = False,
-) -> Iterator[list[bytes]]:
+) -> Iterator[Sequence[bytes]]:
     """Yield lines up to the end of the input, or until `stopped`. Raises Failure.
 
     is_paced  whether the caller holds lines back, and polls the producer meanwhile

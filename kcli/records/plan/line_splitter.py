@@ -7,8 +7,10 @@ takes the place of the line feed of `lf`.
 """
 
 import codecs
+from collections.abc import Sequence
 
 from kcli.errors import ConfigurationError, Failure
+from kcli_protocol.records.line_kernel import split_lines
 
 LF = "lf"
 CRLF = "crlf"
@@ -60,7 +62,7 @@ class LineSplitter:
         """Whether input has arrived after the end of the last line."""
         return bool(self._rest or self._start or self._undecided)
 
-    def feed(self, piece: bytes) -> list[bytes]:
+    def feed(self, piece: bytes) -> Sequence[bytes]:
         """Return the lines that this piece of input completes.
 
         Raises Failure: a line is too long, or the input is UTF-16.
@@ -74,10 +76,10 @@ class LineSplitter:
             piece = self._strip_byte_order_mark(piece)
         if piece and self._ending != LF and (self._ended_with_return or b"\r" in piece):
             piece = self._unify_line_ends(piece)
-        lines = (self._undecided + piece).split(self._delimiter)
-        last = lines.pop()
-        if lines:
-            lines[0] = b"".join([*self._rest, lines[0]])
+        lines: Sequence[bytes] = []
+        last = self._undecided + piece
+        if self._delimiter in last:  # only now are the pieces of a long line joined
+            lines, last = split_lines(b"".join([*self._rest, last]), self._delimiter)
             self._rest = []
             self._rest_size = 0
             self._line_count += len(lines)

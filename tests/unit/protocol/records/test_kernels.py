@@ -4,6 +4,7 @@ import os
 import shutil
 import subprocess
 import sys
+from array import array
 from itertools import accumulate
 from pathlib import Path
 from random import Random
@@ -12,9 +13,10 @@ import pytest
 from kafka.partitioner.default import murmur2
 from kafka.record.default_records import DefaultRecordBatch
 
+from kcli.records.plan.console import RecordParser
 from kcli_protocol import kernels
 from kcli_protocol.errors import Rejected
-from kcli_protocol.records import batch_kernel, body, build, record_kernel
+from kcli_protocol.records import batch_kernel, body, build, line_kernel, record_kernel
 from kcli_protocol.records.batch import HEADER_SIZE, Record, crc32c, header
 from kcli_protocol.records.record_validation import check_records
 from tests.support import kernel_cases
@@ -22,7 +24,7 @@ from tests.support.kernel_cases import ANY_TIME, NOW_MS, Kernels, fields, outcom
 from tests.support.thorough import seeds
 
 INTERPRETED = kernel_cases.interpreted()
-COMPILED = Kernels(batch_kernel, record_kernel)
+COMPILED = Kernels(batch_kernel, line_kernel, record_kernel)
 needs_compiler = pytest.mark.skipif(
     not kernels.are_compiled() and os.environ.get("KCLI_KERNELS") != "compiled", reason="The kernels are not compiled"
 )
@@ -31,7 +33,7 @@ needs_compiler = pytest.mark.skipif(
 @pytest.fixture(params=["interpreted", pytest.param("compiled", marks=needs_compiler)])
 def loaded(request: pytest.FixtureRequest) -> Kernels:
     result = COMPILED if request.param == "compiled" else INTERPRETED
-    assert [module.__file__.endswith(".py") for module in result] == [request.param == "interpreted"] * 2
+    assert [module.__file__.endswith(".py") for module in result] == [request.param == "interpreted"] * 3
     return result
 
 
@@ -72,7 +74,7 @@ def test_records_are_read_and_written_as_kafka_python_reads_them(loaded: Kernels
 
 def test_keys_are_hashed_as_kafka_python_hashes_them(loaded: Kernels) -> None:
     keys = [Random(size).randbytes(size) for size in range(40)] + [b"\xff" * size for size in range(9)]
-    assert loaded.record.murmur2_partitions(keys, 1000) == [(murmur2(key) & 0x7FFFFFFF) % 1000 for key in keys]
+    assert loaded.line.murmur2_partitions(keys, 1000) == [(murmur2(key) & 0x7FFFFFFF) % 1000 for key in keys]
 
 
 def test_a_run_of_batches_ends_before_any_corrupt_byte(loaded: Kernels) -> None:
@@ -196,7 +198,8 @@ def test_a_batch_is_filled_up_to_exactly_its_size(loaded: Kernels) -> None:
     for spare, count in ((0, 30), (-1, 29)):
         writer = loaded.record.RecordWriter(5)
         writer.max_size = HEADER_SIZE + sum(map(len, encoded[:30])) + spare
-        assert loaded.record.fill_batches([writer], [0] * 43, [b"k"] * 43, values, 0, 8, "mark") == count
+        filler = loaded.record.BatchFiller([b"k"] * 43, values, [], [8], "mark")
+        assert (filler.fill_by_partition([writer], [0] * 43), filler.index) == (False, count)
         assert (writer.records(), writer.max_ms) == (b"".join(encoded[:count]), 8)
         assert writer.marks == [("mark", list(range(count)))]
 
@@ -204,8 +207,53 @@ def test_a_batch_is_filled_up_to_exactly_its_size(loaded: Kernels) -> None:
 @pytest.mark.parametrize("separator", [b"|", b"::"])
 def test_lines_are_split_at_their_first_separator(loaded: Kernels, separator: bytes) -> None:
     lines = [b"a" + separator + b"b" + separator, separator]
-    assert loaded.record.split_pairs(lines, separator) == ([b"a", b""], [b"b" + separator, b""])
-    assert loaded.record.split_pairs([*lines, b"a:"], separator) is None
+    assert list(map(list, loaded.line.split_pairs(lines, separator))) == [[b"a", b""], [b"b" + separator, b""]]
+    assert loaded.line.split_pairs([*lines, b"a:", b":"], separator) is None
+
+
+@pytest.mark.parametrize("seed", seeds(25, thorough=1000))
+def test_lines_become_the_records_that_the_general_path_makes_of_them(loaded: Kernels, seed: int) -> None:
+    rng = Random(seed)
+    delimiter = rng.choice([b"\n", b"\n\n", b"\0;"])
+    separator = rng.choice([b"|", b"::", "→".encode()])
+    marker = rng.choice([b"", b"a", b"never"])
+    parser = RecordParser({"parse.key": "true", "key.separator": separator.decode(), "null.marker": marker.decode()})
+
+    def text() -> bytes:
+        return bytes(rng.choices(b"aaaaaaaa:|;\xe2\xff", k=rng.choice([0, 1, 2, 3, 31, 32, 33, 64, 200, 9000])))
+
+    lines = [text() + separator + text() for _ in range(rng.choice([1, 64, 65, 130]))]
+    spans, rest = loaded.line.find_lines(delimiter.join([*lines, b"rest"]), delimiter)
+    raw_keys, raw_values = loaded.line.split_pairs(spans, separator)
+    partitions = loaded.line.murmur2_partitions(raw_keys, 3)
+    columns = [loaded.line.with_nulls(column, marker) for column in (raw_keys, raw_values)]
+    writers = [loaded.record.RecordWriter(NOW_MS) for _ in range(3)]
+    for writer in writers:
+        writer.max_size = 1 << 30
+    assert loaded.record.BatchFiller(*columns, [], [NOW_MS + 70], "mark").fill_by_partition(writers, partitions)
+
+    expected = [loaded.record.RecordWriter(NOW_MS) for _ in range(3)]
+    for index, line in enumerate(lines):
+        record = parser.parse(line, index + 1)
+        writer = expected[(murmur2(line.partition(separator)[0]) & 0x7FFFFFFF) % 3]
+        writer.add_content(loaded.record.record_content(record.key, record.value, b"\0"), NOW_MS + 70, "mark", index)
+    assert (list(spans), rest) == (lines, b"rest")
+    for writer, general in zip(writers, expected, strict=True):
+        assert (writer.records(), writer.count, writer.marks) == (general.records(), general.count, general.marks)
+
+
+@needs_compiler
+@pytest.mark.parametrize(("start", "size"), [(-1, 1), (3, 2), (5, 0), (1, (1 << 63) - 1), ((1 << 63) - 1, 1)])
+def test_a_span_outside_its_data_is_an_error_and_no_crash(start: int, size: int) -> None:
+    spans = line_kernel.Spans(b"a|bc", memoryview(array("q", [start])), memoryview(array("q", [size])))
+    filler = record_kernel.BatchFiller((), spans, [], [0], None)
+    for call in (
+        lambda: list(spans),
+        lambda: line_kernel.split_pairs(spans, b"|"),
+        lambda: filler.fill(record_kernel.RecordWriter(0)),
+    ):
+        with pytest.raises(IndexError):
+            call()
 
 
 def test_none_is_an_error_and_no_crash(loaded: Kernels) -> None:
@@ -214,8 +262,10 @@ def test_none_is_an_error_and_no_crash(loaded: Kernels) -> None:
         lambda: record.record_bytes([None]),
         lambda: list(record.RecordReader(None)),
         lambda: record.RecordWriter(0).add_all(None, 1),
-        lambda: record.murmur2_partitions([None], 1),
-        lambda: record.split_pairs([None], b"|"),
+        lambda: loaded.line.murmur2_partitions([None], 1),
+        lambda: loaded.line.split_pairs([None], b"|"),
+        lambda: loaded.line.find_lines(None, b"|"),
+        lambda: record.BatchFiller((), [b""], [], [0], None).fill(None),
         lambda: record.put_record(None, 0, 0, 0, b""),
         lambda: loaded.batch.skip_batches(None),
         lambda: loaded.batch.with_bodies(bytes(HEADER_SIZE), [None]),

@@ -3,6 +3,7 @@
 import random
 import time
 import tracemalloc
+from collections import Counter
 from collections.abc import Callable
 from functools import partial
 from itertools import count, zip_longest
@@ -16,6 +17,8 @@ from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.partitioner import partition_for_key
 from kcli.client.producer.sender import AMPLE_BYTES, EASE_MS, FailedRecords
 from kcli.errors import BrokerError, Failure, Unreachable
+from kcli.records.plan.console import RecordParser, to_chunk
+from kcli.records.plan.line_splitter import LineSplitter
 from kcli_protocol.records import body
 from kcli_protocol.records.batch import CODECS, Record, verify
 from tests.support.fake_brokers.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
@@ -353,6 +356,42 @@ def test_each_field_of_a_record_survives_each_way_of_sending_it(way: str, codec:
         head = verify(data)
         assert CODECS[head.codec] == codec
         assert head.max_timestamp == max(record.timestamp for record in body.of_batch(data))
+
+
+@pytest.mark.parametrize("seed", seeds(12, thorough=200))
+def test_lines_in_bulk_are_stored_as_lines_that_are_sent_one_by_one(seed: int) -> None:
+    """Each value ends with its line's index. Some lines are too large, and the pieces of input end anywhere."""
+    rng = random.Random(seed)
+    has_keys = rng.random() < 0.7
+    parser = RecordParser({"parse.key": str(has_keys), "null.marker": "-"})
+    keys = [b"k%d" % number for number in range(60)] + [b"", b"-", b"\xff"]
+    sizes = [0, 30, 300] * 30 + [2000]
+    lines = [b"%s\t%s%d" % (rng.choice(keys), b" " * rng.choice(sizes), index) for index in range(200)]
+    configs = {
+        "max_request_size": "1000",
+        "partitioner": rng.choice(["murmur2_random", "murmur2", "consistent_random"]),
+    }
+
+    def store(chunks: list[RecordChunk]) -> tuple[object, ...]:
+        with LogCluster({"t": 3}) as cluster, sender(cluster, **configs) as producer:
+            for number, chunk in enumerate(chunks):
+                producer.producer.send_chunk("t", chunk, mark=number)
+            producer.producer.flush()
+        records = []
+        for index in range(3):
+            log = [record for _, batch in cluster.logs["t", index].batches for record in body.of_batch(batch)]
+            numbers = [int(record.value.split()[-1]) for record in log]
+            assert numbers == sorted(numbers)
+            records += [(record.value, record.key, index if record.key else None) for record in log]
+        marked = [chunks[number].values[index] for number, indexes in producer.marks for index in indexes]
+        return Counter(records), sorted(marked), producer.reasons
+
+    text = b"".join(line + rng.choice([b"\n", b"\r\n"]) for line in lines)
+    splitter = LineSplitter(None)
+    size = rng.choice([100, 3000])
+    pieces = [splitter.feed(text[start : start + size]) for start in range(0, len(text), size)]
+    in_bulk = store([parser.parse_together(piece) for piece in pieces if piece])
+    assert in_bulk == store([to_chunk([parser.parse(line, 1)]) for line in lines])
 
 
 def test_null_and_empty_values_stay_distinct() -> None:

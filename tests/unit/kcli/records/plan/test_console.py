@@ -1,5 +1,7 @@
 """Parsing lines as records, as Kafka's LineMessageReader does, and the option --offset."""
 
+from random import Random
+
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
@@ -14,6 +16,8 @@ from kcli.records.plan.console import (
     property_warnings,
     to_chunk,
 )
+from kcli_protocol.records.line_kernel import split_lines
+from tests.support.thorough import seeds
 
 HEADERS = {"parse.headers": "true"}
 KEY = {"parse.key": "true"}
@@ -216,3 +220,17 @@ def test_parsing_lines_in_bulk_equals_parsing_them_one_by_one(
             parsed(b"\n".join(lines), properties | null)
     else:
         assert [*chunk.contents()] == [*to_chunk(parsed(b"\n".join(lines), properties | null)).contents()]
+
+
+@pytest.mark.parametrize("seed", seeds(20, thorough=500))
+def test_parsing_headers_in_bulk_equals_parsing_them_one_by_one(seed: int) -> None:
+    rng = Random(seed)
+    properties = {"parse.headers": "true"} | rng.choice([{}, KEY]) | rng.choice([{}, {"null.marker": "-"}])
+    parser = RecordParser(properties | rng.choice([{}, {"headers.separator": ", *"}]))
+    usual = [b"a:1", b"a:1,a:2", b"a:-, b:", b":", b"a:b:c", "größe:\0".encode()]
+    for odd in (b"a:1", b"", b"a", b"a:1,", b"-", b"-:1", b"\xff:1", b"a:1,,b:2"):
+        lines = [block + b"\tkey\t" + rng.choice([b"", b"-", b"a\tb"]) for block in (*rng.choices(usual, k=5), odd)]
+        chunk = parser.parse_together(split_lines(b"\n".join(lines) + b"\n", b"\n")[0])
+        assert chunk or odd != b"a:1"
+        if chunk:
+            assert [*chunk.contents()] == [*to_chunk([parser.parse(line, 1) for line in lines]).contents()]

@@ -90,7 +90,7 @@ def test_an_endless_line_casts_doubt_on_the_delimiter():
 
 def test_an_endless_line_is_rejected_soon_after_the_largest_record():
     splitter = LineSplitter(None, max_request=1 << 20)
-    assert splitter.feed(b"first\nsecond\n") == [b"first", b"second"]
+    assert list(splitter.feed(b"first\nsecond\n")) == [b"first", b"second"]
     piece = bytes(1 << 20)
     for _ in range(32):
         splitter.feed(piece)
