@@ -394,6 +394,14 @@ def test_lines_in_bulk_are_stored_as_lines_that_are_sent_one_by_one(seed: int) -
     assert in_bulk == store([to_chunk([parser.parse(line, 1)]) for line in lines])
 
 
+def test_headers_that_exceed_the_buffer_together_are_stored() -> None:
+    headers = [(("own", value), ("shared", bytes(500))) for value in VALUES[:50]]
+    with LogCluster({"t": 1}) as cluster, sender(cluster, buffer_memory="5000") as producer:
+        producer.producer.send_chunk("t", RecordChunk(VALUES[:50], headers=headers))
+        producer.producer.flush()
+    assert [record.headers for _, batch in cluster.logs["t", 0].batches for record in body.of_batch(batch)] == headers
+
+
 def test_null_and_empty_values_stay_distinct() -> None:
     with LogCluster({"t": 1}) as cluster, sender(cluster) as producer:
         producer.producer.send_chunk("t", RecordChunk([b"a", b"", None]))
