@@ -171,8 +171,7 @@ def _show_and_execute(
     ]
     use = ThrottleUse(relocating=frozenset(move.broker for move in moves))
     throttling = preview_throttle(admin, copies, use, destinations, apply_options)
-    notes = [*notes, *throttling.sentences]
-    rate = None if throttling.keeps_lower_rate else apply_options.fixed_rate
+    rate = None if throttling.lower_rate else apply_options.fixed_rate
     costs = _costs(copies, rate, apply_options.pace.moves_per_broker)
     plan_options.show(_preview_text(title, costs, changes))
     spaces = {(change.broker, change.path): change.spaces[-1] for change in changes if change.spaces}
@@ -180,12 +179,12 @@ def _show_and_execute(
     # An executed plan prints its own warnings, with the current write rates.
     if apply_options.fixed_rate and not plan_options.is_carried_out:
         warnings += throttle_warnings(copies, apply_options.fixed_rate)
-    for line in (*notes, *(f"Warning: {warning}" for warning in warnings)):
+    for line in (*notes, *throttling.sentences, *(f"Warning: {warning}" for warning in warnings)):
         plan_options.show(f"\n{line}\n")
     data = {
         "action": action,
         "directories": [_change_data(change) for change in changes],
-        "notes": list(notes),
+        "notes": [*notes, *throttling.lower_rate],
         "warnings": warnings,
     }
     return write_and_execute(admin, plan, data, plan_options, Task(planner=action))
