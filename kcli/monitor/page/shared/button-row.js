@@ -1,5 +1,5 @@
 // The buttons of a dialog. None of them takes the place of the button that was clicked last, so that a second click
-// cannot stop, confirm or undo what the first has begun.
+// cannot stop, confirm or undo what the first has begun, even if it comes too late for clicks.js.
 import { el } from "./dom.js";
 
 const GAP_PX = 8;
@@ -9,8 +9,7 @@ document.addEventListener(
   "click",
   ({ target, detail }) => {
     const button = detail ? target.closest("button") : null; // a click by a key has no place
-    // The second click of a double click lands on the empty place.
-    if (button || detail < 2) clicked = button && { button, place: button.getBoundingClientRect() };
+    clicked = button && { button, place: button.getBoundingClientRect() };
   },
   { capture: true },
 );

@@ -219,9 +219,9 @@ class ChangeDialog {
   }
 
   commandButtons({ state, undo }, id) {
-    if (state === "running") return [this.closeButton(), button("Stop", (event) => event.detail < 2 && this.send("stop", { id }))];
+    if (state === "running") return [this.closeButton(), button("Stop", () => this.send("stop", { id }))];
     if (state === "asking") {
-      const confirm = (event) => event.detail < 2 && this.send("answer", { id, yes: true }); // not by a double click
+      const confirm = () => this.send("answer", { id, yes: true });
       const style = { class: this.change.danger ? "primary danger" : "primary" };
       return [button("Cancel", () => this.send("stop", { id })), button(this.change.confirm ?? this.change.title, confirm, style)];
     }
