@@ -24,6 +24,7 @@ const REWORDINGS = [
   [/Error while executing \w+ command : /g, ""],
   [/Start one with 'kcli cluster up'.*/g, ""],
   [/'drain --end' or a rollback removes/g, '"Undo" removes'],
+  [/add --origin-header NAME/g, 'fill in "Original topic header" in the tab Dead letters'],
   [/(?<=within |above )--max-disk/g, "the disk limit"],
 ];
 
