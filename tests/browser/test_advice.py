@@ -11,7 +11,7 @@ from kcli.reassignments.runs.render_runs import LISTING_ADVICE
 from tests.browser.all_forms import FORMS, filled, new_scene, previewed
 
 CASES = {form.name: form for form in FORMS}
-SUGGESTED_COMMAND = re.compile(r"(^\s*|: )kcli .*", re.MULTILINE)
+SUGGESTED_COMMAND = re.compile(r"(^\s*|: |['`])kcli (?!cluster up).*", re.MULTILINE)
 TERMINAL_WORDS = re.compile(r"(?<![\w-])--[a-z][\w-]*|[\w.]+Exception\b|kcli cluster up|Nothing was changed\.")
 QUOTED_TITLE = re.compile(r'"([A-Z][^"]*)"')
 # Forms whose command rejects these values.
@@ -28,6 +28,7 @@ REWORD = """async ([text, inputs]) => {
 }"""
 THROTTLE = {"name": "throttle", "title": "Replication throttle"}
 NO_THROTTLE = "Throttle: none. To limit the copying, run the plan with --throttle 50MB."
+FAIR_SHARE = "Broker 2 gets 40% of its fair share of data, which is enough to relieve the others."
 
 
 @pytest.fixture(scope="module")
@@ -74,6 +75,8 @@ def test_a_rejection_names_only_the_controls_of_its_dialog(scene, name):
         ("these disks stay above --max-disk (85%): 2", [], "these disks stay above the disk limit (85%): 2"),
         ("Error: org.apache.kafka.common.errors.PolicyViolationException: No.", [], "Error: No."),
         ("Resume with: kcli reassign apply 7 --throttle 5MB", [THROTTLE], None),
+        ("To spread the replicas afterward, use 'kcli reassign balance --topic a'.", [], None),
+        (f"{FAIR_SHARE} To fill the new\n  brokers as far as possible, add --to 2.", [], FAIR_SHARE),
         ("--yes  orders-0: 3 -> 0, 3 to read again", [], None),
         ("  notes: not set -> a; b --c", [], None),
     ],

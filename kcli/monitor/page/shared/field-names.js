@@ -28,7 +28,9 @@ const REWORDINGS = [
   [/(?<=within |above )--max-disk/g, "the disk limit"],
 ];
 
-const COMMAND = /(?<=^\s*|: )kcli [a-z].*$/;
+// A planner wraps long sentences with a hanging indent. Rows of tables differ: they have wider gaps.
+const WRAPPED = /^(?!.* {2}).{60,}(?<!:)(\n {2}(?!.* {2})\S.*)+/gm;
+const COMMAND = /(?<=^\s*|: |['`])kcli (?!cluster up')[a-z].*$/;
 const SENTENCE_END = /(?<=\.) (?=[A-Z-])/;
 const OPTION = /(?<![\w=-])--[a-z]/;
 // Other sentences state facts, which the user needs even if they have an option.
@@ -52,5 +54,6 @@ export function withFieldNames(text, inputs) {
     const reworded = message.split(SENTENCE_END).map(forPage).filter(Boolean).join(" ") + command;
     return reworded || !line ? [reworded] : [];
   };
-  return text.split("\n").flatMap(reword).join("\n");
+  const unwrapped = text.replace(WRAPPED, (lines) => (OPTION.test(lines) ? lines.replaceAll("\n ", "") : lines));
+  return unwrapped.split("\n").flatMap(reword).join("\n");
 }
