@@ -1,8 +1,8 @@
 """JSON text to values and back, without losing digits of long numbers."""
 
 import json
-from collections.abc import Sequence
-from itertools import chain
+from collections.abc import Collection, Sequence
+from typing import Any, NamedTuple
 
 import orjson
 
@@ -30,13 +30,36 @@ def loads(text: bytes) -> JsonValue:
     return _without_rounding(text, orjson.loads(text))  # also the stricter of the two parsers
 
 
-def loads_all(texts: Sequence[bytes]) -> list[JsonValue]:
-    """Return the result of `loads` for each text. Usually, one check for long numbers serves all texts."""
-    values = list(map(orjson.loads, texts))
-    are_objects = {*map(type, values)} == {dict}
-    if are_objects and _EXACT_TYPES.issuperset(map(type, chain.from_iterable(map(dict.values, values)))):
-        return values
-    return list(map(_without_rounding, texts, values, strict=True)) if has_long_number(b"\n".join(texts)) else values
+class Objects(NamedTuple):
+    """Parsed JSON objects. `names` has the names of all their fields, and a column has None for a missing field."""
+
+    objects: list[dict[str, JsonValue]]
+    names: set[str]
+    columns: dict[str, list[Any]]
+
+
+def load_objects(texts: Sequence[bytes], column_names: Collection[str]) -> Objects:
+    """Parse many JSON objects. Long numbers are exact in the fields of `column_names`. Raises ValueError.
+
+    Usually, the types of a column show that it has no long number, or one search of all texts does.
+    """
+    objects = list(map(orjson.loads, texts))
+    if {*map(type, objects)} != {dict}:
+        raise ValueError("a text is not a JSON object")
+    names = set[str]().union(*objects)
+    columns = {name: _column(objects, name) for name in names.intersection(column_names)}
+    if not all(map(_is_exact, columns.values())) and has_long_number(b"\n".join(texts)):
+        objects = list(map(_without_rounding, texts, objects, strict=True))
+        columns = {name: _column(objects, name) for name in columns}
+    return Objects(objects, names, columns)
+
+
+def _column(objects: Sequence[dict[str, JsonValue]], name: str) -> list[Any]:
+    return [fields.get(name) for fields in objects]
+
+
+def _is_exact(column: list[Any]) -> bool:
+    return _EXACT_TYPES.issuperset(map(type, column)) or (column[0] == [] and column.count([]) == len(column))
 
 
 def _without_rounding(text: bytes, value: JsonValue) -> JsonValue:
@@ -62,6 +85,15 @@ def dumps(value: JsonValue) -> bytes:
         return orjson.dumps(value, default=_original_text)
     except orjson.JSONEncodeError:  # an integer of more than 64 bits, or more than 255 levels
         return _text(value).encode(errors="backslashreplace")
+
+
+def dump_all(values: Sequence[JsonValue]) -> list[bytes]:
+    """Return the result of `dumps` for each value."""
+    try:
+        # Each result of orjson occupies 4 KB. Cutting off the line feed copies it, so the next can reuse that memory.
+        return [orjson.dumps(value, None, orjson.OPT_APPEND_NEWLINE)[:-1] for value in values]
+    except orjson.JSONEncodeError:
+        return list(map(dumps, values))
 
 
 def _text(value: JsonValue) -> str:

@@ -148,6 +148,15 @@ CONTENTS = {
 }
 
 
+@pytest.mark.parametrize("number", [b"12345678901234567890123", b"0.12345678901234567890", b"0.00000000000000000"])
+@pytest.mark.parametrize("value", [b"%s", b"[%s]", b'{"id":%s}'])
+def test_a_long_number_among_other_lines_keeps_its_digits(number: bytes, value: bytes) -> None:
+    values = [value % b"1", value % number]
+    lines = [b'{"key":%s,"value":%s,"headers":{"a":%s}}' % (content, content, content) for content in values]
+    chunk = JsonRecordParser().parse_together(lines)
+    assert (chunk.keys, chunk.values, chunk.headers) == (values, values, [(("a", content),) for content in values])
+
+
 def random_line(rng: random.Random) -> bytes:
     if rng.random() < 0.05:
         return rng.choice([b"", b"[]", b"{", b"{}", b'{"value":1,"other":2}', b'{"value_decoded":1}'])
