@@ -84,8 +84,9 @@ class ProducerIdSource:
 
     def prepare(self, outbox: PartitionQueue) -> bool:
         """Give a queue a producer id if it needs one; returns whether it may send."""
-        producer = self.producer
-        if outbox.needs_producer_id and producer:
+        if not outbox.needs_producer_id:
+            return True
+        if producer := self.producer:
             if producer.producer_id == outbox.producer_id:  # all epochs of this id are used
                 self.producer = None
                 self.request_id()
