@@ -46,6 +46,7 @@ class Table(StrEnum):
     WIDE_TOPIC = "wide_topic", "kcli", "kcat"
     SEARCH = "search", "kcli", "kcat and grep"
     TYPED_RECORDS = "typed_records", "kcli", "confluent-kafka"
+    LINES = "lines", "kcli", "kcat"
     COPY = "copy", "kcli", "two kcat processes"
     LIBRDKAFKA = "librdkafka", "kcli", "librdkafka"
     SQL = "sql", "kcli sql", "DuckDB"
