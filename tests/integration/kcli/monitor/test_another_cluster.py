@@ -31,9 +31,9 @@ def test_monitor_blocks_changes_and_resets_when_the_cluster_id_changes(tmp_path)
                 f"Another cluster answers at {broker.bootstrap} now: its id is {OTHER_CLUSTER}, and was {CLUSTER_ID}."
             )
 
-            with tempfile.TemporaryFile() as receipts:
+            with tempfile.TemporaryFile() as receipts, tempfile.TemporaryFile() as results:
                 command = CommandProcess(
-                    FormCommand(("topics", "create", "new"), Target("the cluster")), cluster, receipts
+                    FormCommand(("topics", "create", "new"), Target("the cluster")), cluster, receipts, results
                 )
                 assert command.wait(60) == 1
             assert changed in " ".join(command.screen[0].split())

@@ -20,9 +20,9 @@ def test_throttle_of_another_context_with_the_same_address_does_not_apply(tmp_pa
     def balance(context: str) -> tuple[int | None, str]:
         connection = target.connection(None, None, context=context)
         cluster = MonitoredCluster(context, connection, ("--context", context), connect)
-        with tempfile.TemporaryFile() as receipts:
+        with tempfile.TemporaryFile() as receipts, tempfile.TemporaryFile() as results:
             command = CommandProcess(
-                FormCommand(("reassign", "balance", "--execute"), Target("the cluster")), cluster, receipts
+                FormCommand(("reassign", "balance", "--execute"), Target("the cluster")), cluster, receipts, results
             )
             return command.wait(60), command.screen[0]
 
