@@ -68,7 +68,7 @@ def plan_text(plan: Plan, cluster: str) -> str:
         _block("Extra in the cluster; only apply --prune deletes it:", _extra_lines(plan.extras)),
         _block("Extra in the cluster, and outside of manages; never deleted:", _extra_lines(plan.unowned)),
         _block("What may break:", (f"! {warning}" for warning in plan.warnings)),
-        [*plan.notes, summary(plan)],
+        [*plan.notes, *plan.throttle, summary(plan)],
     ]
     return "\n".join(join_lines(block) for block in blocks if block)
 

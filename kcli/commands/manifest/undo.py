@@ -119,5 +119,5 @@ def _plan(target: Target, run: Run, mode: Mode) -> Plan:
         plan = plan._replace(
             rejections=(f"The replicas of {few_of(moving)} are still being reassigned. Wait for that to finish.",)
         )
-    plan = preview.with_effects(target.admin, plan, target.authentication.principal)
+    plan = preview.with_effects(target.admin, plan, target.authentication.principal, mode.moves)
     return without_losses(plan, run.id, prune=mode.prune)

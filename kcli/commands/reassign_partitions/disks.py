@@ -11,7 +11,6 @@ from kcli.client.model.moves import ANY, NO_CORDONS, Cordons, LogDirectory, Reas
 from kcli.commands.reassign_partitions.plan_input import moves_in_progress
 from kcli.commands.reassign_partitions.planning import (
     PlanOptions,
-    preview_throttle,
     read_cluster,
     with_inherited_throttle,
     write_and_execute,
@@ -26,6 +25,7 @@ from kcli.reassignments.rules.copies import Copy, copy_seconds, throttle_warning
 from kcli.reassignments.rules.disk_order import DiskSpace, disk_spaces, order_by_disks
 from kcli.reassignments.rules.partition_status import replica_sizes
 from kcli.reassignments.runs.apply_options import Task
+from kcli.reassignments.runs.throttle_preview import preview_throttle
 from kcli.reassignments.throttles.throttle_use import ThrottleUse
 from kcli.report import Report
 from kcli.text.tables import table_text

@@ -273,6 +273,28 @@ def test_a_colleagues_other_replication_factor_is_a_conflict(growing, monkeypatc
     assert (code, replica_counts(growing)[1]) == (1, 2)
 
 
+@pytest.mark.parametrize(
+    ("options", "sentence"),
+    [
+        ((), "Throttle: none. To limit the copying, run the plan with --throttle 50MB."),
+        (("--throttle", "1MB"), "Throttle: 1.0 MB/s for each broker."),
+        (("--throttle", "auto"), "Throttle: automatic."),
+    ],
+)
+def test_a_plan_that_copies_replicas_names_its_throttle(place, options, sentence):
+    place.script("topic t 1:1:1")
+    place.write("topics: {t: {replicas: 2}}")
+    assert sentence in place.manifest("apply", "kafka.yaml", "--dry-run", *options)[0].splitlines()
+    assert "Throttle" not in place.manifest("diff", "kafka.yaml")[0]
+
+
+def test_only_the_undo_of_a_lower_replication_factor_names_a_throttle(place):
+    place.script("topic t 1:12:12")
+    place.write("topics: {t: {replicas: 1}}")
+    assert "Throttle" not in place.manifest(*GROW, "--yes")[0]
+    assert "Throttle: 1.0 MB/s for each broker." in place.manifest(*UNDO, "--throttle", "1MB")[0].splitlines()
+
+
 def test_a_first_run_does_not_take_a_colleagues_replica_for_its_own_progress(place, monkeypatch):
     place.script("topic t 1:1:1 2:2:2")
     place.write("topics: {t: {replicas: 2}}")
