@@ -68,6 +68,7 @@ def test_a_rejection_names_only_the_controls_of_its_dialog(scene, name):
     [
         (NO_THROTTLE, [THROTTLE], 'Throttle: none. To limit the copying, enter 50MB as "Replication throttle".'),
         (NO_THROTTLE, [], "Throttle: none."),
+        ("1 record is pending. Press Ctrl-C to give up.", [], '1 record is pending. Click "Stop" again to give up.'),
         (f"and 3 more. {LISTING_ADVICE}", [], "and 3 more."),
         (f"No broker answers.\n{NO_BROKER}\n", [], "No broker answers.\n"),
         ("a-0 has changed.\nTo discard that change and roll back anyway, add --force.", [], "a-0 has changed."),

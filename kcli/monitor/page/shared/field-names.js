@@ -22,6 +22,7 @@ const FIELDS = [
 const REWORDINGS = [
   [/\b(java|org\.apache\.kafka)\.[\w.]+(Exception|Error): /g, ""],
   [/Error while executing \w+ command : /g, ""],
+  [/Press Ctrl-C to give up/g, 'Click "Stop" again to give up'],
   [/Start one with 'kcli cluster up'.*/g, ""],
   [/'drain --end' or a rollback removes/g, '"Undo" removes'],
   [/add --origin-header NAME/g, 'fill in "Original topic header" in the tab Dead letters'],

@@ -49,7 +49,7 @@ export const formatDuration = (seconds) =>
 
 // A number of milliseconds or bytes in the largest unit that keeps it exact, as the forms take it.
 export function withUnit(number, unit) {
-  const sizes = unit === "ms" ? [...TIME_UNITS.map(([seconds, name]) => [1000 * seconds, name]), [1, "ms"]] : [[1e9, "GB"], [2 ** 30, "GiB"], [1e6, "MB"], [2 ** 20, "MiB"], [1, "B"]];
+  const sizes = unit === "ms" ? [...TIME_UNITS.map(([seconds, name]) => [1000 * seconds, name]), [1, "ms"]] : [[1e9, "GB"], [2 ** 30, "GiB"], [1e6, "MB"], [2 ** 20, "MiB"], [1e3, "kB"], [1, "B"]];
   if (!/^[1-9]\d{0,14}$/.test(number)) return number;
   const [size, name] = sizes.find(([candidate]) => number % candidate === 0);
   return `${number / size}${name}`;
