@@ -9,6 +9,7 @@ from kcli.client.model import Topic
 from kcli.client.model.groups import GroupLag
 from kcli.clock import wall_clock_ms
 from kcli.doctor.model import Snapshot
+from kcli.groups.plan.lag import worst_first
 from kcli.monitor import exporter, health_summary, json_output, rates
 from kcli.monitor.audit_log import AuditLog
 from kcli.monitor.balance_rows import balance_rows
@@ -128,7 +129,8 @@ class Endpoints:
 
     def _consumers(self, topic: Topic, state: ClusterState) -> Row:
         """Return the groups of a topic, with their figures in that topic only."""
-        lags = rates.lags_in_topic(state, topic.name)
+        polled_lags = rates.lags_in_topic(state, topic.name)
+        lags = worst_first(self.queries.measured_lags(polled_lags, state.poll.offsets_in(topic.name)))
         # The history has only the totals of groups, which give no trend for one of several topics.
         totals = {group.group: group for group in state.groups}
         partial = {
@@ -160,7 +162,7 @@ class Endpoints:
         group = state.group(name)
         if group is None:
             raise NotFound(f"There is no group {name}", did_you_mean(name, state.poll.groups))
-        group = self.queries.measured_lag(group, state.poll)
+        (group,) = self.queries.measured_lags([group], state.poll)
         cluster_options = self._cluster.cluster_options
         stuck = json_output.stuck_by_group(self.poll_loop.doctor_loop.snapshot)
         return {

@@ -12,6 +12,7 @@ from kcli.monitor.rates import total
 from kcli.monitor.state import ClusterState, DoctorResult, Poll
 from kcli.monitor.traffic import TrafficRates
 from kcli.report import printable
+from kcli.text.columns import Column
 from kcli.text.tables import on_terminal, table_lines, table_width, text_width
 from kcli.text.units import format_size
 
@@ -94,12 +95,17 @@ def wrapped(lines: Sequence[str], window: Window) -> list[str]:
     ]
 
 
+def _group_cell(column: Column[GroupLag], group: GroupLag) -> str:
+    is_marked = column.name == "lag" and group.is_estimate and group.is_complete  # a lower bound has its own mark
+    return "~" * is_marked + printable(column.cell(group))
+
+
 def groups_table(groups: Iterable[GroupLag], width: int | None) -> list[str]:
     """Return the table of `kcli lag` with one line for each group, so that a cursor can select it."""
     columns = [column for column in lag.GROUPS.columns if column.is_default]
     with sentences.for_people() if width else on_terminal(None):
         rows = [[column.name.upper() for column in columns]]
-        rows += [[printable(column.cell(group)) for column in columns] for group in groups]
+        rows += [[_group_cell(column, group) for column in columns] for group in groups]
         if width:
             name_width = max(MIN_NAME_WIDTH, width - table_width([["", *row[1:]] for row in rows]))
             rows = [[shortened(name, name_width), *cells] for name, *cells in rows]

@@ -48,7 +48,8 @@ def group_figures(row: dict) -> dict[str, str | None]:
         "Group": row["group"],
         "State": row["state"],
         "Members": str(row["members"]),
-        **dict.fromkeys(("Lag", "Lag in records"), lag),
+        "Lag": f"about {lag}" if row["lagIsAll"] and row.get("lagIsEstimate") else lag,
+        "Lag in records": lag,
         **dict.fromkeys(("Behind", "Lag in time"), behind),
         "Trend": None,
         "In /s": bound(f"{row['recordsInPerSecond']:g}", row["recordsInIsAll"]),
@@ -201,15 +202,15 @@ def test_every_screen_shows_the_figures_of_the_commands(editor, cluster) -> None
     assert billing_in_topic == {"orders": ("28", "2d"), "refunds": ("7", "12d 5h")}
 
 
-def test_a_sampled_age_is_marked_as_a_lower_bound(many_lagging_partitions, editor, cluster) -> None:
+def test_sampled_figures_are_marked_or_read_for_their_view(many_lagging_partitions, editor, cluster) -> None:
     sampled = groups_of(output(cluster, "monitor", "--once"))
-    assert sampled["billing"]["Behind"] == "≥ 1d 2h"
+    assert (sampled["billing"]["Lag"], sampled["billing"]["Behind"]) == ("about 35", "≥ 1d 2h")
     assert_lists_and_charts_show(editor, sampled)
-    editor.go("topic", name="orders")
-    assert dict(cells(editor, "Consumers", "billing"))["Behind"] == "≥ 1d 2h"
-    editor.go("topic", name="refunds")
-    expect(editor.main.get_by_role("heading", level=1)).to_have_text("refunds")
-    assert dict(cells(editor, "Consumers", "billing"))["Behind"] == UNKNOWN
+    for topic, figures in {"orders": ("28", "2d"), "refunds": ("7", "12d 5h")}.items():
+        editor.go("topic", name=topic)
+        expect(editor.main.get_by_role("heading", level=1)).to_have_text(topic)
+        shown = dict(cells(editor, "Consumers", "billing"))
+        assert (shown["Lag"], shown["Behind"]) == figures
     editor.go("group", name="billing")
     expect(editor.main.get_by_role("heading", level=1)).to_have_text("billing")
     assert_same(tiles(editor), groups_of(output(cluster, "lag"))["billing"])

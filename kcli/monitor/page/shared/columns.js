@@ -9,7 +9,7 @@ const OPTIONAL = { wide: true, optional: true };
 const TRENDS = { growing: ["critical", "↗ growing"], shrinking: ["good", "↘ shrinking"], steady: ["neutral", "→ steady"] };
 
 const trend = (row) => (row.trend && !row.keepsUp && (row.lag || row.trend !== "steady") ? badge(...TRENDS[row.trend]) : "");
-export const lagText = (row) => atLeast(formatCount(row.lag), row.lagIsAll);
+export const lagText = (row) => (row.lagIsAll && row.lagIsEstimate ? `about ${formatCount(row.lag)}` : atLeast(formatCount(row.lag), row.lagIsAll));
 export const behindText = (row) => atLeast(formatDuration(row.lagSeconds), row.lagSecondsIsAll);
 export const recordsInText = (row, format = formatRate) => atLeast(format(row.recordsInPerSecond), row.recordsInIsAll);
 export const catchUpTime = (row) => {

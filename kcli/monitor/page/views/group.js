@@ -5,7 +5,7 @@ import { chartRow } from "../shared/charts.js";
 import { behindText, catchUpTime, lagText, recordsInText } from "../shared/columns.js";
 import { el, show } from "../shared/dom.js";
 import { choicesOf } from "../shared/form.js";
-import { atLeast, countOf, formatCount, formatDuration, formatOffset, formatTime, perSecond } from "../shared/format.js";
+import { countOf, formatCount, formatDuration, formatOffset, formatTime, perSecond } from "../shared/format.js";
 import { getJson } from "../shared/requests.js";
 import { Table, actionColumn, numberColumn } from "../shared/table.js";
 import { commandLine, heading, link, note, terminalLines, tile } from "../shared/widgets.js";
@@ -37,12 +37,15 @@ const stuckPartitions = (rows) => [
   rows.length > MAX_STUCK && note(`and ${countOf(rows.length - MAX_STUCK, "more such partition")}`),
 ];
 
+const partitionLag = ({ lag, firstLostOffset, lagIsExact, lagSeconds }) =>
+  lagText({ lag, lagIsAll: firstLostOffset === undefined, lagIsEstimate: lag > 0 && !lagIsExact && lagSeconds === null });
+
 const PARTITION_COLUMNS = [
   { title: "Topic", field: "topic", cell: (row) => link("topic", row.topic) },
   numberColumn("Partition", "partition", String),
   numberColumn("Committed", "committedOffset", formatOffset, { wide: true }),
   numberColumn("End", "logEndOffset", formatOffset, { wide: true }),
-  { title: "Lag", field: "lag", cell: (row) => atLeast(formatCount(row.lag), row.firstLostOffset === undefined), number: true },
+  { title: "Lag", field: "lag", cell: partitionLag, number: true },
   numberColumn("Behind", "lagSeconds", formatDuration, { wide: true }),
   actionColumn((row) => row.lag > 0 && unreadLink(row)),
 ];

@@ -11,7 +11,7 @@ from kcli.monitor.doctor_loop import DoctorLoop
 from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
-from kcli.monitor.poller import Poller
+from kcli.monitor.poller import MAX_PARTITIONS_READ, Poller
 from kcli.monitor.rates import compute_state, lags_in_topic
 from tests.support.fake_admin.world import Script
 from tests.support.waiting import until
@@ -66,11 +66,24 @@ def test_a_topic_lists_its_share_groups_too(script, endpoints):
     assert topic["groupsAreAll"]
 
 
-def test_the_terminal_marks_a_sampled_age(script):
+def test_the_terminal_marks_a_sampled_lag_and_age(script):
     poller = Poller(script.world, sample_above=0)
     poll = poller.poll()._replace(at_ms=1700000000000 + 86_400_000)
     state = compute_state(None, poll, poller.read_unread_records(poll))
-    assert text.groups_table(state.groups, 80)[1].split()[3:5] == ["155", ">=1d"]
+    assert text.groups_table(state.groups, 80)[1].split()[3:5] == ["~155", ">=1d"]
+
+
+def test_a_topic_outside_the_sample_has_the_ages_of_its_groups(script, endpoints):
+    wide = range(MAX_PARTITIONS_READ)
+    script(f"topic wide {' '.join('1:12:12' for _ in wide)}\ngroup h Classic consumer Empty\ncommit h refunds 0 20")
+    script("\n".join(f"log wide {n} 0 60 1700000000000 0\ncommit h wide {n} 0" for n in wide))
+    endpoints.poll_loop.run_once()
+    assert [row["lagIsEstimate"] for row in endpoints.groups({})["rows"]] == [True, True]
+    assert endpoints.overview({})["totals"]["lagIsEstimate"]
+    rows = endpoints.topic({"name": "refunds"})["groups"]
+    figures = {row["group"]: (row["lag"], row["lagIsEstimate"], row["unreadSince"]) for row in rows}
+    assert figures == {"g": (50, False, 1500000000000), "h": (30, False, 1500000000000)}
+    assert all(row["lagSecondsIsAll"] for row in rows)
 
 
 def test_the_findings_about_a_broker_end_with_the_poll_that_sees_it_again(script, endpoints):
