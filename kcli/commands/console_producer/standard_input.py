@@ -6,6 +6,7 @@ from errno import EIO
 from kcli.client.pipeline.network import FOREVER_MS, Network
 from kcli.client.producer.producer import Producer
 from kcli.commands.console_producer.line_editor import STDIN, STDOUT, Editor
+from kcli.errors import Failure
 from kcli.records.plan.line_splitter import LineSplitter
 from kcli.system import standard_streams
 from kcli.system.standard_streams import TERMINAL_LINE_BYTES
@@ -114,6 +115,8 @@ def _read(read_chunk: Callable[[], bytes]) -> bytes:
     try:
         return read_chunk()
     except OSError as error:
-        if error.errno != EIO:  # the terminal is closed
-            raise
-        return b""
+        if error.errno == EIO and not standard_streams.is_regular_file(STDIN):  # the terminal is closed
+            return b""
+        raise Failure(
+            f"Cannot read standard input: {error.strerror}", "Redirect it from a readable file, or from a pipe."
+        ) from error
