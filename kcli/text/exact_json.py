@@ -7,10 +7,9 @@ from typing import Any, NamedTuple
 import orjson
 
 from kcli.text.json_value import JsonValue
+from kcli_protocol.records.line_kernel import has_digit_run
 
-# A number of 16 or more characters may not fit in a double. Finding one this way is much faster than with `re`.
-_DIGITS_TO_ZEROS = bytes.maketrans(b"123456789.", b"0000000000")
-_LONG_NUMBER = b"0" * 16
+_LONG_NUMBER_SIZE = 16  # a number of this many characters may not fit in a double
 _EXACT_TYPES = frozenset({str, int, bool, type(None)})  # orjson returns a float for an integer of more than 64 bits
 
 
@@ -76,7 +75,7 @@ def _without_rounding(text: bytes, value: JsonValue) -> JsonValue:
 
 def has_long_number(text: bytes) -> bool:
     """Return whether JSON text may have a number with more digits than a double."""
-    return _LONG_NUMBER in text.translate(_DIGITS_TO_ZEROS)
+    return has_digit_run(text, _LONG_NUMBER_SIZE)
 
 
 def dumps(value: JsonValue) -> bytes:

@@ -166,6 +166,7 @@ def outcomes(loaded: Kernels, data: bytes) -> dict[str, object]:
         "copy": copy,
         "encode": encode_again,
         "lines": split,
+        "digits": lambda: line.has_digit_run(data, len(data) % 4),
         "fill": fill,
     }
     results: dict[str, object] = {}

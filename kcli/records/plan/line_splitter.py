@@ -79,7 +79,7 @@ class LineSplitter:
         lines: Sequence[bytes] = []
         last = self._undecided + piece
         if self._delimiter in last:  # only now are the pieces of a long line joined
-            lines, last = split_lines(b"".join([*self._rest, last]), self._delimiter)
+            lines, last = split_lines(last, self._delimiter, b"".join(self._rest))
             self._rest = []
             self._rest_size = 0
             self._line_count += len(lines)

@@ -25,6 +25,8 @@ cdef tuple _split_objects(object lines, bytes separator)
 cpdef object with_nulls(object fields, bytes marker)
 @cython.locals(index=Py_ssize_t, size=Py_ssize_t, smallest=Py_ssize_t, largest=Py_ssize_t, sizes="long long[::1]")
 cpdef tuple size_range(object fields)
+@cython.locals(start=Py_ssize_t, at=Py_ssize_t)
+cpdef bint has_digit_run(bytes data, unsigned char size) except -1
 @cython.locals(index=Py_ssize_t, field=bytes, sizes="long long[::1]")
 cdef object _sizes(object fields)
 @cython.locals(parts=list, raw=cython.p_const_char, index=Py_ssize_t, start=Py_ssize_t, size=Py_ssize_t)

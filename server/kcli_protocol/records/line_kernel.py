@@ -1,6 +1,6 @@
 # cython: boundscheck=True, nonecheck=True, wraparound=False, annotation_typing=False, infer_types=False
 # cython: auto_pickle=False, binding=False
-"""The loops over the bytes of a producer's input: finding lines and their fields, and hashing keys.
+"""The loops over the bytes of a producer's input: finding lines, fields and long numbers, and hashing keys.
 
 This is a kernel (see `kcli_protocol.kernels`), and its C types are in line_kernel.pxd. It notes where lines and fields
 are, and leaves them in the input, from which `record_kernel.BatchFiller` copies them to batches.
@@ -13,6 +13,7 @@ from typing import Any
 _IS_COMPILED = not __file__.endswith((".py", ".pyc"))
 _NULL = -1  # the size of a null field
 _FIRST_LINES = 64  # for which `find_lines` has room at first
+_DIGITS_TO_ZEROS = bytes.maketrans(b"123456789.", b"0000000000")
 _WORD = 0xFFFFFFFF
 _MURMUR_SEED = 0x9747B28C
 _MURMUR_MIXER = 0x5BD1E995
@@ -45,11 +46,15 @@ class Spans(Sequence[Any]):
         return self._parts
 
 
-def split_lines(data: bytes, delimiter: bytes) -> tuple[Sequence[bytes], bytes]:
-    """Return the lines that end with the delimiter, and the bytes after them."""
+def split_lines(data: bytes, delimiter: bytes, beginning: bytes = b"") -> tuple[Sequence[bytes], bytes]:
+    """Return the lines that end with the delimiter, and the bytes after them.
+
+    beginning  the part of the first line that precedes `data`. No delimiter may start in it
+    """
     if _IS_COMPILED:
-        return find_lines(data, delimiter)
+        return find_lines(beginning + data, delimiter)
     lines = data.split(delimiter)  # an interpreted loop costs more than these objects
+    lines[0] = beginning + lines[0]
     return lines, lines.pop()
 
 
@@ -144,6 +149,21 @@ def size_range(fields: Sequence[bytes | None]) -> tuple[int, int]:
         elif size > largest:
             largest = size
     return smallest, largest
+
+
+def has_digit_run(data: bytes, size: int) -> bool:
+    """Return whether `size` bytes in a row are digits or decimal points."""
+    if not _IS_COMPILED:  # this is much faster than `re`
+        return b"0" * size in data.translate(_DIGITS_TO_ZEROS)
+    start = 0
+    while size <= len(data) - start:
+        at = start + size - 1  # from the end, since any other byte rules out all runs that include it
+        while at >= start and (0x30 <= data[at] <= 0x39 or data[at] == 0x2E):
+            at -= 1
+        if at < start:
+            return True
+        start = at + 1
+    return False
 
 
 def _numbers(count: int) -> memoryview:

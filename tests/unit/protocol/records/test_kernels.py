@@ -1,6 +1,7 @@
 """The kernels, each compiled and interpreted."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -209,6 +210,21 @@ def test_lines_are_split_at_their_first_separator(loaded: Kernels, separator: by
     lines = [b"a" + separator + b"b" + separator, separator]
     assert list(map(list, loaded.line.split_pairs(lines, separator))) == [[b"a", b""], [b"b" + separator, b""]]
     assert loaded.line.split_pairs([*lines, b"a:", b":"], separator) is None
+
+
+def test_the_first_line_includes_its_beginning(loaded: Kernels) -> None:
+    lines, rest = loaded.line.split_lines(b"st;;second;;thi", b";;", b"fir")
+    assert (list(lines), rest) == ([b"first", b"second"], b"thi")
+    lines, rest = loaded.line.split_lines(b"st", b";;", b"fir")
+    assert (list(lines), rest) == ([], b"first")
+
+
+@pytest.mark.parametrize("size", [1, 2, 16])
+def test_a_run_of_digits_is_found_at_any_position(loaded: Kernels, size: int) -> None:
+    rng = Random(size)
+    for _ in range(2000):
+        data = bytes(rng.choices(b"0123456789." * 3 + b"-/:\xb0", k=rng.randrange(3 * size)))
+        assert loaded.line.has_digit_run(data, size) == bool(re.search(rb"[0-9.]{%d}" % size, data)), data
 
 
 @pytest.mark.parametrize("seed", seeds(25, thorough=1000))
