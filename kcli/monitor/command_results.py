@@ -71,8 +71,9 @@ def _reassignment(run: Data) -> Verdict:
         state = STOPPED
     summary = []
     if state != DONE:
-        done = _partitions(run["done"])
-        progress = f"Reassigned {len(done)} of {count_of(run['partitions'], 'partition')}"
+        already_done = _partitions(run["alreadyDone"])
+        done = _partitions(run["done"]) - already_done
+        progress = f"Reassigned {len(done)} of {count_of(run['partitions'] - len(already_done), 'partition')}"
         summary.append(f"{progress}: {_names(done)}." if done else f"{progress}.")
         summary += _sentence("The leader has changed for {}.", _partitions(run["elected"]))
         summary += _sentence("Still moving when the command ended: {}.", _partitions(run["moving"]))

@@ -133,6 +133,17 @@ def test_a_group_is_reset_to_a_local_time_an_offset_and_the_beginning(editor, cl
     assert admin.list_group_offsets(["billing"])["billing"][topic, 0].offset == 2
 
 
+def test_a_reset_to_a_time_after_the_last_record_calls_no_partition_empty(editor, cluster, admin, topic: str) -> None:
+    produce(cluster.bootstrap, topic, [b"1"], timestamp=NOON_UTC_MS)
+    require(admin.alter_group_offsets({"late": {TopicPartition(topic, 0): CommittedOffset(0)}})["late"])
+    editor.go("group", name="late")
+    editor.shows(topic)
+    editor.preview("Reset offsets", {"a time": True, "Time": "2026-02-01 15:00"})
+    editor.confirm(close=False)
+    expect(editor.dialog).to_contain_text(f"{topic}-0 has no record at or after that time")
+    expect(editor.dialog).not_to_contain_text("is empty")
+
+
 def test_a_reset_to_the_same_offsets_says_whether_it_changes_anything(editor, cluster, admin, topic: str) -> None:
     produce(cluster.bootstrap, topic, [b"1"])
     offsets = {TopicPartition(topic, 0): CommittedOffset(0, leader_epoch=0)}

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 
+from kcli.client.connection.properties import HIDDEN
 from kcli.client.model import ConfigEntry
 from kcli.client.model.quotas import CLIENT, IP, USER, Entity, Scram
 from kcli.commands.configs.entities import ConfigDifference, ConfigEntities, ConfigsEdit
@@ -102,8 +103,25 @@ def credentials_data(user: str, credentials: Sequence[Scram]) -> dict[str, objec
 
 
 def changes(edit: ConfigsEdit) -> list[str]:
-    """A line for each config that changes."""
-    return [f"  {name}: {_before(edit, name)} -> {_after(edit, name)}" for name in edit.new]
+    """A line for each config that is set or deleted."""
+    return [f"  {name}: {_change(edit, name)}" for name in edit.new]
+
+
+def dry_run_heading(edit: ConfigsEdit) -> str:
+    if is_on_terminal() and all(_stays(edit, name) for name in edit.new):
+        return "This would change nothing:"
+    return "This would change:"
+
+
+def _stays(edit: ConfigsEdit, name: str) -> bool:
+    """Whether a config is known to have its new value already. All secrets look alike."""
+    return name in edit.former and edit.former[name] == edit.new[name] != HIDDEN
+
+
+def _change(edit: ConfigsEdit, name: str) -> str:
+    if is_on_terminal() and _stays(edit, name):
+        return f"{_after(edit, name)}, unchanged"
+    return f"{_before(edit, name)} -> {_after(edit, name)}"
 
 
 def _before(edit: ConfigsEdit, name: str) -> str:

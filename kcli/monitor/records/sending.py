@@ -85,6 +85,7 @@ def check_record(outgoing: OutgoingRecord, line: str, topic: Topic | None, conne
             yield from _missing_schema(part, subject, connection)
     if record.partition is not None:
         yield f"The record goes to partition {record.partition}."
+        yield from _missing_leader(record.partition, topic)
     elif topic is not None:
         yield from _partition_notices(key, topic, outgoing.partitioner, connection)
 
@@ -96,11 +97,18 @@ def _partition_notices(key: bytes | None, topic: Topic, chosen: str, connection:
     partition = None if config.ignore_keys else partitions_by_key([key], count, config.partitioner).get(key)
     if count == 1:
         yield "The record goes to partition 0."
+        yield from _missing_leader(0, topic)
     elif partition is None:
         yield f"The record {'has no key, so it ' if key is None else ''}goes to any of the {count} partitions."
     else:
         yield f"The record goes to partition {partition}, by {_partitioner_name(config.partitioner)}."
+        yield from _missing_leader(partition, topic)
         yield from _other_partitioner(key, partition, topic, connection)
+
+
+def _missing_leader(partition: int, topic: Topic | None) -> Iterator[str]:
+    if topic is not None and topic.partitions[partition].leader is None:
+        yield f"Warning: partition {partition} has no leader. The record cannot be produced until it has one."
 
 
 def _other_partitioner(key: bytes | None, partition: int, topic: Topic, connection: Connection) -> Iterator[str]:

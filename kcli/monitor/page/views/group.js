@@ -59,9 +59,13 @@ const MEMBER_COLUMNS = [
 
 const TARGETS = [["beginning", "the beginning"], ["time", "a time"], ["offset", "an offset"], ["shift", "some records from here"], ["end", "the end"]];
 
+// Kafka's tool calls a partition empty if all its records are older than the time.
+const NO_LATER_RECORD = /^Warn: Partition (\d+) from topic (\S+) is empty\. Falling back to latest known offset\.$/gm;
+
 const reset = (name, { rows = [], members }) => ({
   about: `${members ? `Stop its ${countOf(members, "member")} first. ` : ""}The preview shows what each partition would skip or read again.`,
   fields: { form: "reset", group: name },
+  reword: (output) => output.replace(NO_LATER_RECORD, "$2-$1 has no record at or after that time, so its new offset is its end."),
   inputs: [
     { name: "to", title: "Reset to", kind: "radio", choices: TARGETS },
     { name: "time", title: "Time", kind: "time", showIf: ({ to }) => to === "time" },

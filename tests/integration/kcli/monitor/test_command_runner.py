@@ -155,3 +155,15 @@ def test_a_command_that_outlasts_the_shutdown_is_killed_with_an_unknown_result(t
         until(lambda: broker.requests, 60, "the command's first request")
         runner.stop(timeout_s=0)
     assert [entry["event"] for entry in log.commands("cluster")] == ["unknown"]
+
+
+def test_a_command_that_has_written_its_result_keeps_it_despite_a_kill(broker, tmp_path: Path) -> None:
+    topic = create_topic(broker.bootstrap, partitions=1)
+    host, _, port = broker.bootstrap.rpartition(":")
+    cluster = CLUSTER._replace(connection=Connection(((host, int(port)),), {}))
+    command = HELP._replace(words=("configs", "--alter", "--topic", topic, "--add-config", "retention.ms=-1"))
+    audited = AuditedCommand("1", "ann", "127.0.0.1", "cluster", "kcli configs --alter")
+    change = CommandRunner(AuditLog(str(tmp_path)), list).start(command, audited, cluster)
+    until(lambda: change.status.question, 60, "the question")
+    change.kill()  # it hits no process, like a kill just after the command's exit
+    assert reply_to_prompt(change, yes=True) == "done"

@@ -8,6 +8,7 @@ from kcli.command_line.options import RESULT_FILE
 from kcli.monitor.command_results import CommandResult, Verdict, verdict_of
 from kcli.monitor.command_runner import ChangeStatus
 from tests.support.fake_admin.world import Script
+from tests.support.running.terminal import TerminalText
 
 ACL = "--allow-principal User:ann --topic a --operation Read"
 RESET = "consumer-groups --reset-offsets --group g --topic a --execute --to-offset"
@@ -69,6 +70,26 @@ def test_an_undo_that_leaves_out_what_its_preview_names_is_done(verdict, script)
     assert verdict("reassign rollback --yes --interval 1") == Verdict(
         "done", ("Left out b-0, which another command has reassigned.",)
     )
+
+
+def test_a_stopped_run_does_not_count_the_partitions_that_were_in_place(verdict, script):
+    plan = {"version": 1, "partitions": [{"topic": "b", "partition": index, "replicas": [2]} for index in range(3)]}
+    script(f"topic b 1:1:1 1:1:1 2:2:2\nfile plan.json {json.dumps(plan)!r}")
+    script("steps never\nat 5 signal SIGINT")
+    state, summary = verdict("reassign apply plan.json --yes --interval 1")
+    assert (state, summary[0]) == ("stopped", "Reassigned 0 of 2 partitions.")
+
+
+def test_a_stop_that_only_clears_a_throttle_is_done(verdict, script):
+    plan = {"version": 1, "partitions": [{"topic": "a", "partition": 0, "replicas": [2]}]}
+    script(f"file plan.json {json.dumps(plan)!r}")
+    script("kcli reassign-partitions --execute --reassignment-json-file plan.json --throttle 1000\nfinish")
+    assert verdict("reassign stop --yes", was_to_change=False) == Verdict("done")
+
+
+def test_a_deletion_of_records_has_their_count(verdict, monkeypatch):
+    monkeypatch.setattr("sys.stdin", TerminalText("y\n"))
+    assert verdict("delete-records --topic a --before-offset 3") == Verdict("done", ("Deleted 3 records.",))
 
 
 @pytest.mark.parametrize(

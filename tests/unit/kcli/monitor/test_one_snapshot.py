@@ -12,7 +12,8 @@ from kcli.monitor.endpoints import Endpoints
 from kcli.monitor.monitored_cluster import MonitoredCluster
 from kcli.monitor.poll_loop import PollLoop
 from kcli.monitor.poller import MAX_PARTITIONS_READ, Poller
-from kcli.monitor.rates import compute_state, lags_in_topic
+from kcli.monitor.rates import SHRINKING, compute_state, lags_in_topic
+from kcli.monitor.samples import BEHIND, GROUP, LAG, MIN_BEHIND, Series, take_sample
 from tests.support.fake_admin.world import Script
 from tests.support.waiting import until
 from tests.unit.kcli.monitor.asgi import get
@@ -54,6 +55,14 @@ def test_a_topic_has_only_its_own_part_of_the_lag_and_rates_of_a_group(tmp_path)
     state = state_after(tmp_path, CLUSTER, later)
     lags = [*state.groups, *lags_in_topic(state, "orders"), *lags_in_topic(state, "refunds")]
     assert [(lag.lag, lag.rate_in, lag.rate_out) for lag in lags] == [(325, 20, 3), (305, 20, 0), (20, 0, 3)]
+
+
+def test_a_topic_has_the_trend_only_of_a_group_that_reads_no_other_topic(script, endpoints):
+    script("group h Classic consumer Empty\ncommit h refunds 0 0")
+    endpoints.poll_loop.history.add(0, {Series(GROUP, name, LAG): 5000 for name in "gh"}, [], None)
+    endpoints.poll_loop.run_once()
+    rows = endpoints.topic({"name": "refunds"})["groups"]
+    assert {row["group"]: row["trend"] for row in rows} == {"g": None, "h": SHRINKING}
 
 
 def test_a_topic_lists_its_share_groups_too(script, endpoints):
@@ -152,3 +161,22 @@ def test_a_duration_in_a_sentence_has_no_unit_with_zero(endpoints):
     form = {"form": "topic-setting", "topic": "orders", "setting": "retention.ms", "value": "1d"}
     response = get(create_application({"x": endpoints}, Access()), "/api/line", form)
     assert response.data["meaning"] == ["Records are deleted after 1d."]
+
+
+def test_a_sampled_age_is_charted_as_a_lower_bound(script):
+    poller = Poller(script.world, sample_above=0)
+    poll = poller.poll()._replace(at_ms=1700000000000 + 86_400_000)
+    sampled = take_sample(compute_state(None, poll, poller.read_unread_records(poll)))
+    exact = take_sample(compute_state(None, poll, Poller(script.world).read_unread_records(poll)))
+    ages = (Series(GROUP, "g", BEHIND), Series(GROUP, "g", MIN_BEHIND))
+    assert [*map(sampled.get, ages)] == [None, 86_400]
+    assert [*map(exact.get, ages)] == [200_086_400, None]
+
+
+def test_checks_that_fail_before_their_first_result_have_only_an_error():
+    def fail(earlier_snapshots):
+        raise Unreachable("No broker answers")
+
+    doctor_loop = DoctorLoop(fail)
+    doctor_loop.run_once()
+    assert (doctor_loop.result, doctor_loop.error.message) == (None, "No broker answers")

@@ -164,6 +164,7 @@ def test_record_selection_is_translated_to_a_console_consumer_command(fields: di
         ({"partition": "3"}, "has no partition 3"),
         ({"partition": "9" * 5000}, "not a whole number"),
         ({"offset": "3"}, "An offset needs a partition"),
+        ({"order": "live", "until": "-5m"}, "Live shows the records that arrive from now on"),
         ({"since": "tuesday"}, "tuesday is not a time"),
         ({"header": "a"}, "Enter the header as NAME=VALUE"),
         ({"cursor": "1,2"}, "its cursor is invalid"),
