@@ -35,3 +35,13 @@ def test_the_whole_lines_before_a_read_error_are_stored(kcli):
     assert err.startswith(b"Cannot read standard input: Connection reset by peer\n")
     assert (json.loads(out), process.returncode) == ({"topic": "t", "sent": 2, "failed": 0, "nextLine": 3}, 1)
     assert kcli.cluster.values() == [b"first", b"second"]
+
+
+def test_the_error_of_a_terminal_whose_other_side_is_closed_ends_the_input(kcli):
+    reading_side, writing_side = os.openpty()
+    with open(reading_side, "rb") as terminal:
+        with open(writing_side, "wb") as writer:
+            writer.write(b"first\nsecond\n")
+        with kcli.running("produce t", stdin=terminal) as process:
+            process.communicate(timeout=SECONDS)
+    assert (kcli.cluster.values(), process.returncode) == ([b"first", b"second"], 0)

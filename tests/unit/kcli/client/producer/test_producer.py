@@ -20,7 +20,7 @@ from kcli.errors import BrokerError, Failure, Unreachable
 from kcli.records.plan.console import RecordParser, to_chunk
 from kcli.records.plan.line_splitter import LineSplitter
 from kcli_protocol.records import body
-from kcli_protocol.records.batch import CODECS, Record, verify
+from kcli_protocol.records.batch import CODECS, HEADER_SIZE, Record, verify
 from tests.support.fake_brokers.log_broker import DROP, FORGET, LOSE, MOVE, STALL, LogCluster
 from tests.support.fake_brokers.senders import VALUES, Sender, sender
 from tests.support.fake_brokers.unhurried import Unhurried
@@ -392,6 +392,20 @@ def test_lines_in_bulk_are_stored_as_lines_that_are_sent_one_by_one(seed: int) -
     pieces = [splitter.feed(text[start : start + size]) for start in range(0, len(text), size)]
     in_bulk = store([parser.parse_together(piece) for piece in pieces if piece])
     assert in_bulk == store([to_chunk([parser.parse(line, 1)]) for line in lines])
+
+
+def test_a_chunk_that_exactly_fills_a_batch_does_not_linger() -> None:
+    headers = (("source", b"web"),)
+    configs = {"batch_size": str(HEADER_SIZE + len(body.record(0, 0, None, b"a", headers))), "linger_ms": "60000"}
+    with LogCluster({"t": 1}) as cluster, sender(cluster, **configs) as producer:
+        producer.producer.send_chunk("t", RecordChunk([b"a"], headers=[headers]))
+
+        def is_delivered() -> bool:
+            producer.producer.poll(10)
+            return producer.delivered == 1
+
+        until(is_delivered, 10, "the full batch")
+    assert cluster.values() == [b"a"]
 
 
 def test_headers_that_exceed_the_buffer_together_are_stored() -> None:
