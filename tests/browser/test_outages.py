@@ -82,7 +82,8 @@ def test_every_view_says_what_is_unknown_and_recovers(browser, cluster, tmp_path
         for node in victims:
             node.wait_ready()
         editor.shows("Changing it needs a restart.")
-        until(lambda: '"lag":1,"lagIsAll":true}' in response_text(url, "overview"), 60, "the group")
+        exact_lag = {"lag": 1, "lagIsAll": True}.items()
+        until(lambda: exact_lag <= json.loads(response_text(url, "overview"))["totals"].items(), 60, "the group")
         for view, name, _, text in VIEWS:
             editor.go(view, name=name)
             editor.shows(text)
