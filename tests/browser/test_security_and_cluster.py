@@ -132,7 +132,7 @@ def test_reassignment_shows_its_progress_and_can_be_stopped(editor, cluster, adm
     editor.change("Stop reassignments", preview=f"{topic}-0 stays on ")
     editor.shows("No reassignments are in progress.")
     editor.go("changes")
-    expect(editor.main.get_by_role("row").filter(has_text="reassign set-rf")).to_contain_text("Stopped")
+    expect(editor.main.get_by_role("row").filter(has_text="reassign set-rf 2")).to_contain_text("Stopped")
     assert len(admin.describe_topics([topic])[0].partitions[0].replicas) == 1
 
 
