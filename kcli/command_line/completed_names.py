@@ -6,7 +6,8 @@ from collections.abc import Callable, Iterable
 
 import click
 
-from kcli.client.connection import Connection, kubectl, routes, target
+from kcli.client.connection import Connection, routes, target
+from kcli.client.connection.kubectl_limit import KUBECTL_LIMIT
 from kcli.command_line.connecting import connect_to, open_admin
 from kcli.errors import Failure
 
@@ -41,7 +42,11 @@ def complete(
     timeouts = dict.fromkeys(TIMEOUTS, str(TIMEOUT_MS))
     try:
         # Warnings would garble the prompt.
-        with ctx.scope(cleanup=False), contextlib.redirect_stderr(io.StringIO()), kubectl.within(TIMEOUT_MS / 1000):
+        with (
+            ctx.scope(cleanup=False),
+            contextlib.redirect_stderr(io.StringIO()),
+            KUBECTL_LIMIT.within(TIMEOUT_MS / 1000),
+        ):
             connection = find_cluster() if find_cluster else named_cluster(ctx)
             names = list_names(connection._replace(configs={**connection.configs, **timeouts}, limits_calls=True))
     except Failure:

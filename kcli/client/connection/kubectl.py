@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 
 from kcli import waits
+from kcli.client.connection.kubectl_limit import KUBECTL_LIMIT
 from kcli.client.connection.routes import KUBERNETES, KUBERNETES_GUIDE, Namespace
 from kcli.errors import ConfigurationError, Failure, TunnelFailed, few_of
 from kcli.printing import print_message
@@ -44,7 +45,6 @@ class _Logins:
     """What the kubectl processes of this process share. Each of them runs the login plugin, if there is one."""
 
     def __init__(self) -> None:
-        self.limit_s = math.inf
         self.turn = threading.Lock()
         self.silent_contexts: set[str] = set()  # whose last login has succeeded without a prompt
         self._lock = threading.Lock()
@@ -82,16 +82,6 @@ def waited_s() -> float:
     return _logins.waited_s()
 
 
-@contextmanager
-def within(limit_s: float) -> Iterator[None]:
-    """Shorten the wait for each kubectl in this block."""
-    _logins.limit_s = limit_s
-    try:
-        yield
-    finally:
-        _logins.limit_s = math.inf
-
-
 class Kubectl:
     """A kubectl that has ended, or that listens on `port`. Raises ConfigurationError if it cannot be started."""
 
@@ -124,7 +114,7 @@ class Kubectl:
                 if path := os.environ.get(LOGIN_TIME_FILE):
                     os.truncate(path, math.ceil(waited_s()))
                 timeout_s = PROMPT_TIMEOUT_S if self.has_prompted else TIMEOUT_S
-                if time.monotonic() - start_s > min(timeout_s, _logins.limit_s):
+                if time.monotonic() - start_s > min(timeout_s, KUBECTL_LIMIT.seconds):
                     break
         finally:
             if not self._is_settled.is_set():
@@ -190,7 +180,7 @@ def request(namespace: Namespace, goal: str, *arguments: str) -> Kubectl:
         arguments = f"--context={namespace.context}", f"--namespace={namespace.name}", *arguments
         kubectl = Kubectl(*arguments)
         # Only if necessary, since Ctrl-C then closes the tunnel; and not within a limit, which leaves no time to reply.
-        if kubectl.error and kubectl.lacks_terminal and _logins.limit_s == math.inf:
+        if kubectl.error and kubectl.lacks_terminal and KUBECTL_LIMIT.seconds == math.inf:
             kubectl = Kubectl(*arguments, shares_terminal=True)
         if kubectl.has_prompted:
             _logins.silent_contexts.discard(namespace.context)
