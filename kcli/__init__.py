@@ -3,7 +3,7 @@
 PYTEST_DONT_REWRITE: pytest imports this package before `kcli.pytest_plugin` can exempt it.
 """
 
-__version__ = "3.0.0"
+__version__ = "3.1.0"
 KAFKA_VERSION = "4.4.0"  # the release whose tools, messages and protocol kcli matches
 
 

@@ -23,7 +23,7 @@ EXAMPLES = """
     kcli hosts stop h2; kcli hosts start h2
     kcli hosts add h4
     kcli hosts drain h2; kcli hosts remove h2
-    kcli hosts upgrade --rolling --to 3.0.0
+    kcli hosts upgrade --rolling --to 3.1.0
     kcli hosts logs h2 -f
     kcli hosts run 'df -h'
     kcli hosts copy client.properties /etc/kafka

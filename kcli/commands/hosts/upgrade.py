@@ -20,7 +20,7 @@ from kcli.hosts.sessions import Sessions, connect
 from kcli.report import Report
 
 EXAMPLES = """
-    kcli hosts upgrade --rolling --to 3.0.0 --dry-run
+    kcli hosts upgrade --rolling --to 3.1.0 --dry-run
     kcli hosts upgrade --rolling --to /opt/kafka_2.13-4.4.0
     kcli hosts upgrade --rolling --to kafka_2.13-4.4.0.tgz
     kcli hosts upgrade --finalize
