@@ -1,6 +1,6 @@
 """Changes values in a YAML file and keeps everything else: comments, order and style.
 
-Only the changed parts are rewritten. ARCHITECTURE.md explains why no library is used for this.
+Only the changed parts are rewritten. docs/internals/dependencies.md explains why no library is used for this.
 """
 
 from collections.abc import Container, Iterator, Mapping, Sequence
