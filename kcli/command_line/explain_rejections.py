@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 from kcli.access.plan import permissions
 from kcli.client.connection import sasl
-from kcli.client.model import INTERNAL_TOPICS
+from kcli.client.model import ANY_TOPIC, INTERNAL_TOPICS
 from kcli.client.model.acls import EVERY, AccessQuestion
 from kcli.client.transport import request_trace
 from kcli.command_line.advice_lines import advice_line
@@ -59,12 +59,16 @@ class RejectionListener:
     def lines(self, *, failed: bool) -> Iterator[str]:
         """Yield the output of --explain: the commands that would add the ACLs that the command was missing.
 
-        Authorization errors for internal topics are included only if the command has `failed`.
+        Many commands look up internal topics, or ask whether topics are hidden, and work without an answer. So these
+        permissions are included only if the command has `failed`, and lacks no other.
         """
         if self._configs is None:
             # No broker was reached.
             return
-        missing = [right for right in self._permissions.missing if failed or right.name not in INTERNAL_TOPICS]
+        missing = [right for right in self._permissions.missing if right.name not in {ANY_TOPIC, *INTERNAL_TOPICS}]
+        if failed and not missing:
+            lookups = [*self._permissions.missing]
+            missing = [right for right in lookups if right.name == ANY_TOPIC] or lookups
         if not missing:
             if failed:
                 yield NOTHING_REJECTED
@@ -74,7 +78,7 @@ class RejectionListener:
         for right in missing:
             cluster, configs = self._assigned.get(right, (self.cluster, self._configs))
             principal = sasl.principal(configs) or UNKNOWN_PRINCIPAL
-            name = right.name or UNKNOWN_NAME
+            name = EVERY if right.name == ANY_TOPIC else right.name or UNKNOWN_NAME
             questions.append((AccessQuestion(principal, EVERY, right.operation, right.kind, name), cluster))
         for question, cluster in questions:
             yield f"  {advice_line(permissions.allow_command(question), cluster)}"
