@@ -35,9 +35,24 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
     jsonschema.Draft202012Validator(SCHEMA).validate(json.loads(out))
 
 
-def test_a_mistyped_topic_does_not_pass_a_limit(world: World, tmp_path: Path) -> None:
-    out, err, code = run(["lag", "--interval", "0", "--topic", "none", "--max-lag", "0"], world, tmp_path)
-    assert (out, err.splitlines()[0], code) == ("", "Topic 'none' does not exist", 1)
+@pytest.mark.parametrize(
+    ("topic", "error"),
+    [
+        ("none", "Topic 'none' does not exist"),
+        ("t,none", "Topic 'none' does not exist"),
+        ("t, no.such", "Topic 'no.such' does not exist"),
+        ("", "--topic is empty"),
+        (" ", "--topic is empty"),
+    ],
+)
+def test_a_mistyped_topic_does_not_pass_a_limit(topic: str, error: str, world: World, tmp_path: Path) -> None:
+    out, err, code = run(["lag", "--interval", "0", "--topic", topic, "--max-lag", "9"], world, tmp_path)
+    assert (out, err.splitlines()[0], code) == ("", error, 1)
+
+
+def test_a_pattern_may_have_an_alternative_that_matches_no_topic(world: World, tmp_path: Path) -> None:
+    out, _, code = run(["lag", "--interval", "0", "--topic", "t|none", "--max-lag", "0"], world, tmp_path)
+    assert (out.splitlines()[1].split()[:4], code) == (["app", "Empty", "0", "4"], 2)
 
 
 def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> None:
@@ -48,7 +63,7 @@ def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> 
 
 def test_lag_command_fetches_no_records_if_no_group_has_lag(world: World, tmp_path: Path) -> None:
     run(["lag", "--interval", "0", "--topic", "none.*"], world, tmp_path)
-    assert world.requests == ["list_groups", "describe_groups", "list_group_offsets", "describe_topics"]
+    assert world.requests == ["list_groups", "describe_groups", "list_group_offsets", "list_partitions"]
 
 
 def test_rates_are_computed_from_two_samples(world: World, tmp_path: Path) -> None:

@@ -1,6 +1,7 @@
 """kcli cluster up --secure: authentication, ACLs and users."""
 
 import json
+import re
 import stat
 from collections.abc import Iterator
 from pathlib import Path
@@ -123,6 +124,17 @@ def test_where_selects_no_group_by_a_lag_that_may_omit_hidden_topics(directory: 
         code, _, err = as_user("ida", line)
         assert code == 1
         assert reason in err
+    for line, topics in (
+        ("lag -t payments", ["payments"]),
+        ("lag -t pay.*", ["'*'"]),
+        ("lag export", []),
+    ):
+        advice = as_user("ida", f"{line} --interval 0 --explain")[2]
+        assert re.findall(r"acls add .* --topic (\S+)", advice) == topics
+    assert as_user("admin", "topics create unread")[0] == 0
+    assert as_user("admin", "acls --add --allow-principal User:ida --operation Describe --topic unread")[0] == 0
+    assert as_user("ida", "lag -t unr.* --max-lag 5 --columns group") == (0, "", f"{HIDDEN_OFFSETS}\n")
+    assert as_user("ida", "lag -t unread --max-lag 5 --columns group") == (0, "", "")
     assert "lag at least 0" in as_user("ida", "groups describe export")[1]
     assert as_user("ida", "lag export --max-lag 5 --interval 0")[0] == 0
 
