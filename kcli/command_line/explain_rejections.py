@@ -59,16 +59,14 @@ class RejectionListener:
     def lines(self, *, failed: bool) -> Iterator[str]:
         """Yield the output of --explain: the commands that would add the ACLs that the command was missing.
 
-        Many commands look up internal topics, or ask whether topics are hidden, and work without an answer. So these
-        permissions are included only if the command has `failed`, and lacks no other.
+        Authorization errors for internal topics are included only if the command has `failed`. The permission on all
+        topics is included only if nothing else explains the failure, since most commands work with the visible ones.
         """
         if self._configs is None:
             # No broker was reached.
             return
-        missing = [right for right in self._permissions.missing if right.name not in {ANY_TOPIC, *INTERNAL_TOPICS}]
-        if failed and not missing:
-            lookups = [*self._permissions.missing]
-            missing = [right for right in lookups if right.name == ANY_TOPIC] or lookups
+        rights = [right for right in self._permissions.missing if failed or right.name not in INTERNAL_TOPICS]
+        missing = [right for right in rights if right.name != ANY_TOPIC] or (rights if failed else [])
         if not missing:
             if failed:
                 yield NOTHING_REJECTED
