@@ -118,23 +118,37 @@ def test_where_selects_no_group_by_a_lag_that_may_omit_hidden_topics(directory: 
     assert as_user("ida", "groups list --where topics!=public --columns group") == (0, "", "")
     for line, reason in (
         ("groups list -t payments --json", "may not describe all topics"),
-        ("lag -t payments --max-lag 5", "Topic authorization failed"),
+        ("lag -t payments --max-lag 5", "not authorized to describe topic 'payments'"),
+        ("lag -t public,payments --max-lag 5", "not authorized to describe topic 'payments'"),
+        ("lag -t pub.ic --max-lag 5", "not authorized to describe topic 'pub.ic'"),
+        ("lag -t pay* --max-lag 5", "write .* instead of *"),
         ("lag -t pay.* --max-lag 5", "may not describe all topics"),
     ):
         code, _, err = as_user("ida", line)
         assert code == 1
         assert reason in err
     for line, topics in (
-        ("lag -t payments", ["payments"]),
-        ("lag -t pay.*", ["'*'"]),
-        ("lag export", []),
+        ("lag -t payments --interval 0", ["payments"]),
+        ("lag -t pay.* --interval 0", ["'*'"]),
+        ("lag export --interval 0", []),
+        ("topics --describe --topic __consumer_offsets", ["__consumer_offsets"]),
     ):
-        advice = as_user("ida", f"{line} --interval 0 --explain")[2]
+        advice = as_user("ida", f"{line} --explain")[2]
         assert re.findall(r"acls add .* --topic (\S+)", advice) == topics
     assert as_user("admin", "topics create unread")[0] == 0
     assert as_user("admin", "acls --add --allow-principal User:ida --operation Describe --topic unread")[0] == 0
     assert as_user("ida", "lag -t unr.* --max-lag 5 --columns group") == (0, "", f"{HIDDEN_OFFSETS}\n")
     assert as_user("ida", "lag -t unread --max-lag 5 --columns group") == (0, "", "")
+    assert as_user("ida", "lag -t public,unread --where lag=0 --columns group") == (0, "export\n", "")
+    for line in (
+        "topics create private",
+        "acls --add --allow-principal User:ida --operation Describe --group import",
+        "consumer-groups --reset-offsets --group import --topic private --to-latest --execute",
+    ):
+        assert as_user("admin", line)[0] == 0
+    code, _, err = as_user("ida", "lag import --max-lag 5 --interval 0")
+    assert (code, "no offset in a topic that this user may describe" in err) == (1, True)
+    assert as_user("ida", "lag --max-lag 5 --interval 0")[0] == 0
     assert "lag at least 0" in as_user("ida", "groups describe export")[1]
     assert as_user("ida", "lag export --max-lag 5 --interval 0")[0] == 0
 
