@@ -32,6 +32,7 @@ VARYING = {
     rf"{NUMBER} ?(ms|s|seconds?)\b": "# s",
     r" +# s +": " # s ",  # a table pads a time to the width of its column
     r"# s ago +\t": "# s ago\t",
+    r"(?m)^(__\w+ +\d+ +\d+) .* last \d+m": r"\1 RATES",  # those of a young topic change with each second
     r"\bproducer_id=\d+": "producer_id=ID",  # each broker has its own block of them
     r"""(?i)((?:seconds|ms|timestamp|time)\w*": )-?[\d.]+""": r"\1#",
 }
