@@ -92,6 +92,7 @@ class ClassicMember:
         self._delayed_since_ms: float | None = None  # when the coordinator first returned a retriable error
         self._delay_explained = False
         self.awaits_transaction = False  # whether pending offsets keep it from reading its new partitions
+        self._last_commit_failure: Failure | None = None
         self._committed: dict[TopicPartition, int] = {}
         self._request_pending = self._heartbeat_pending = False
         self._next_step_ms = self._next_heartbeat_ms = self._commit_deadline_ms = 0.0
@@ -200,6 +201,12 @@ class ClassicMember:
         self._commit_deadline_ms = NEVER
         self._must_commit_all = True
         return self.on_time(now_ms)
+
+    def raise_if_last_commit_failed(self) -> None:
+        """Report, once, why the coordinator has rejected the commit before the member left."""
+        failure, self._last_commit_failure = self._last_commit_failure, None
+        if failure:
+            raise failure
 
     def _last_commit(self, now_ms: float) -> list[Effect] | None:
         """Return the offset commit needed before partitions are revoked, or [] while their records are being processed.
@@ -358,7 +365,7 @@ class ClassicMember:
             self._commit_deadline_ms = now_ms  # another member has the partitions, and starts at the committed offsets
             self._next_step_ms = now_ms
             return [Notify(f"The last offsets were not committed: {BrokerError(error).message}"), *self.on_time(now_ms)]
-        return self._on_error(now_ms, error)
+        return self._on_commit_error(now_ms, error)
 
     def on_left(self, now_ms: float, error: int) -> list[Effect]:
         self._request_pending = False
@@ -498,6 +505,14 @@ class ClassicMember:
         self.phase = Phase.JOINING
         self._next_step_ms = now_ms
         return [*revocation, *self.on_time(now_ms)]
+
+    def _on_commit_error(self, now_ms: float, error: int) -> list[Effect]:
+        """A member also leaves if its last commit is rejected. Otherwise it would keep its partitions for a session."""
+        if self.phase is not Phase.LEAVING or error in COORDINATOR_MOVED or error in RETRIABLE:
+            return self._on_error(now_ms, error)
+        self._last_commit_failure = self._failure(error).failure
+        self._commit_deadline_ms = self._next_step_ms = now_ms
+        return self.on_time(now_ms)
 
     def _on_error(self, now_ms: float, error: int) -> list[Effect]:
         """Handle an error of the coordinator."""

@@ -108,7 +108,7 @@ class ConsumerProtocolMember(ClassicMember):
             self._next_heartbeat_ms, self._next_step_ms = now_ms, now_ms + self._configs.backoff_ms
             return self.on_time(now_ms)
         if error:
-            return self._on_error(now_ms, error)
+            return self._on_error(now_ms, error) if error in FENCED else self._on_commit_error(now_ms, error)
         is_settled = self.phase is Phase.STABLE and self.assigned == self._target
         self._next_step_ms = now_ms + self._configs.commit_ms if is_settled else now_ms
         return self.on_time(now_ms)

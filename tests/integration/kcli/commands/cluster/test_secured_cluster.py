@@ -153,6 +153,28 @@ def test_where_selects_no_group_by_a_lag_that_may_omit_hidden_topics(directory: 
     assert as_user("ida", "lag export --max-lag 5 --interval 0")[0] == 0
 
 
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_consumer_that_may_not_read_its_topic_leaves_its_group(protocol: str, directory: Path, capfd) -> None:
+    assert cli.run(["cluster", "status", "--json", "--dir", str(directory)]) == 0
+    bootstrap = json.loads(capfd.readouterr().out)["bootstrapServers"]
+    name = f"denied-{protocol}"
+
+    def as_user(user: str, line: str) -> int:
+        return cli.run([*line.split(), "-b", bootstrap, "--command-config", str(directory / f"{user}.properties")])
+
+    assert cli.run(["cluster", "user", name, "--dir", str(directory)]) == 0
+    for line in (
+        f"topics create {name}",
+        f"acls --add --allow-principal User:{name} --operation Describe --topic {name}",
+        f"acls --add --allow-principal User:{name} --operation Read --group {name}",
+    ):
+        assert as_user("admin", line) == 0
+    assert as_user(name, f"consume {name} --group {name} --from-beginning -X group.protocol={protocol}") == 1
+    assert "Not authorized to access topics" in capfd.readouterr().err
+    assert as_user("admin", f"groups list {name} --where members=0 --columns group") == 0
+    assert capfd.readouterr().out == f"{name}\n"
+
+
 def test_schema_registry_uses_the_clusters_passwords_and_acls(directory: Path, capsys) -> None:
     def as_user(user: str, *words: str) -> tuple[int, str]:
         code = cli.run([*words, "--command-config", str(directory / f"{user}.properties")])

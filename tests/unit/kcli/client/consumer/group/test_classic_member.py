@@ -325,6 +325,16 @@ def test_a_rebalance_during_sync_group_leads_to_another_join() -> None:
     assert member.on_synced(0, ErrorCode.REBALANCE_IN_PROGRESS, b"") == [JoinGroup("me", ("t",))]
 
 
+def test_a_member_leaves_although_its_last_commit_is_denied() -> None:
+    member = stable()
+    member.mark_read({T0: 12})
+    member.leave(0)
+    assert member.on_commit(0, {T0: ErrorCode.TOPIC_AUTHORIZATION_FAILED}, {T0: 12}) == [LeaveGroup(ME)]
+    with pytest.raises(Failure, match="Topic authorization failed"):
+        member.raise_if_last_commit_failed()
+    member.raise_if_last_commit_failed()
+
+
 def test_a_leaving_member_reports_that_a_rebalance_rejected_its_last_commit() -> None:
     member = stable()
     member.mark_read({T0: 12})
