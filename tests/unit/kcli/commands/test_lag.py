@@ -7,7 +7,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kcli.client.model import TopicPartition
+from kcli.client.model import ANY_TOPIC, TopicPartition
 from kcli.client.pipeline.encoding import OpenBatch
 from kcli.errors import BrokerError
 from kcli.groups import unread_records
@@ -53,6 +53,24 @@ def test_a_mistyped_topic_does_not_pass_a_limit(topic: str, error: str, world: W
 def test_a_pattern_may_have_an_alternative_that_matches_no_topic(world: World, tmp_path: Path) -> None:
     out, _, code = run(["lag", "--interval", "0", "--topic", "t|none", "--max-lag", "0"], world, tmp_path)
     assert (out.splitlines()[1].split()[:4], code) == (["app", "Empty", "0", "4"], 2)
+
+
+def test_a_group_without_offsets_passes_a_limit_if_no_topic_is_hidden(tmp_path: Path) -> None:
+    script = Script(tmp_path)
+    script("broker 1\ngroup new Classic consumer Empty")
+    assert run(["lag", "new", "--interval", "0", "--max-lag", "0"], script.world, tmp_path)[1:] == ("", 0)
+
+
+def test_on_a_terminal_a_glob_may_match_the_visible_topics(world: World, tmp_path: Path, monkeypatch) -> None:
+    def deny_other_topics(topics: list[str], denied: set[str]) -> tuple[()]:
+        denied.add(ANY_TOPIC)
+        return ()
+
+    world.groups.clear()
+    monkeypatch.setattr(world, "list_partitions", deny_other_topics)
+    assert run(["lag", "-t", "*t"], world, tmp_path, columns=80)[2] == 0
+    _, err, code = run(["lag", "-t", "u*"], world, tmp_path, columns=80)
+    assert (code, "Correct the pattern" in err) == (1, True)
 
 
 def test_lag_sends_only_the_necessary_requests(world: World, tmp_path: Path) -> None:

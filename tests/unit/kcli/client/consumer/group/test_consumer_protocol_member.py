@@ -179,6 +179,15 @@ def test_leaving_member_commits_then_sends_leave_heartbeat() -> None:
         assert member.has_left
 
 
+def test_a_fenced_member_only_reports_that_its_last_commit_was_rejected() -> None:
+    member = joined()
+    member.mark_read({T0: 12})
+    member.leave(5)
+    (notice,) = member.on_commit(6, {T0: ErrorCode.UNKNOWN_MEMBER_ID}, {T0: 12})
+    assert notice.text.startswith("The last offsets were not committed")
+    assert member.has_left
+
+
 def test_member_that_never_joined_leaves_without_a_request() -> None:
     member = ConsumerProtocolMember(CONFIGS, ["t"], "me")
     assert member.leave(0) == []
