@@ -16,6 +16,8 @@ NOTICE = re.compile(
 # A line about the run itself, or advice.
 NOT_ABOUT_CLUSTER = re.compile(r"^(Processed a total|Searched \d|Error while executing)|\bkcli [a-z]|SHOW TABLES")
 BOUND = re.compile(r"at least|at most|up to|[<>]=")
+# The same in JSON. The opposite value claims that a figure is exact, which must be true.
+BOUND_FIELD = re.compile(r"IsAll is False$|IsEstimate is True$")
 # What Kafka's tools print for resources that brokers hide. In a script, kcli keeps their output.
 KAFKAS_DENIALS = re.compile("doesn't exist|has no offset information|No topics found")
 UNKNOWN_CELLS = {"-", "?"}
@@ -182,7 +184,8 @@ def _compare_documents(value, truth, *, hides, path=""):
     else:
         is_sum = hides and isinstance(value, int | float) and not isinstance(value, bool)
         is_same = _rows(str(value)) == _rows(str(truth))
-        return [] if is_same or is_sum or NOTICE.search(str(value)) else [f"{path} is {value}, not {truth}"], []
+        is_notice = NOTICE.search(str(value)) or BOUND_FIELD.search(f"{path} is {value}")
+        return [] if is_same or is_sum or is_notice else [f"{path} is {value}, not {truth}"], []
     return [path for false, _ in parts for path in false], [path for _, missing in parts for path in missing]
 
 

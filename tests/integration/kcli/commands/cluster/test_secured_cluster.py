@@ -147,7 +147,7 @@ def test_where_selects_no_group_by_a_lag_that_may_omit_hidden_topics(directory: 
     ):
         assert as_user("admin", line)[0] == 0
     code, _, err = as_user("ida", "lag import --max-lag 5 --interval 0")
-    assert (code, "no offset in a topic that this user may describe" in err) == (1, True)
+    assert (code, "no offset is visible to this user" in err) == (1, True)
     assert as_user("ida", "lag --max-lag 5 --interval 0")[0] == 0
     assert "lag at least 0" in as_user("ida", "groups describe export")[1]
     assert as_user("ida", "lag export --max-lag 5 --interval 0")[0] == 0
