@@ -38,6 +38,7 @@ BUILD = ROOT / "build"
 TIMEOUT_S = 1800
 CLEANUP_S = 20
 SHOWN_LINES = 200
+SHOWN_CAUSES = 5
 INTERRUPTED_EXIT_CODE = 130
 PASSED, FAILED, SKIPPED = "passed", "FAILED", "skipped"
 
@@ -54,6 +55,7 @@ class Result(NamedTuple):
     status: str
     seconds: float
     note: str
+    causes: Sequence[str] = ()
 
 
 def need_kafka() -> None:
@@ -128,7 +130,10 @@ def run_part(name: str, part: Part, logs: Path, timeout_s: float = TIMEOUT_S) ->
     skips = [line for line in lines if line.startswith("SKIPPED")]
     for line in lines[-SHOWN_LINES:] if problem else skips:
         print_result(f"    {line}")
-    return Result(FAILED if problem else PASSED, monotonic() - started, problem or lines[-1].strip("= "))
+    if not problem:
+        return Result(PASSED, monotonic() - started, lines[-1].strip("= "))
+    failed_tests = [line for line in lines if line.startswith(("FAILED ", "ERROR "))]
+    return Result(FAILED, monotonic() - started, problem, (failed_tests or lines)[-SHOWN_CAUSES:])
 
 
 def _command_words(command: str) -> list[str]:
@@ -177,6 +182,10 @@ def print_summary(results: Mapping[str, Result]) -> None:
     for name, result in results.items():
         print_result(f"{name:<{width}}{result.status:<9}{result.seconds:5.0f} s  {result.note}")
     print_result(f"The parts took {sum(result.seconds for result in results.values()) / 60:.1f} minutes.")
+    # A CI server may keep only the end of the output.
+    for name, result in results.items():
+        for line in result.causes:
+            print_result(f"{name}: {line}")
 
 
 def run_parts(check: str, parts: Mapping[str, Part], logs: Path) -> int:

@@ -36,14 +36,25 @@ def test_parts_after_a_failed_one_still_run_and_the_summary_lists_all(tmp_path, 
     assert checks.run_parts("smoke", parts, tmp_path) == 1
     output, summary = capfd.readouterr().out.split("Summary:\n")
     assert "    a record is lost\n" in output
-    *rows, _minutes, advice = summary.splitlines()
+    *rows, _minutes, cause, advice = summary.splitlines()
     assert [(*row.split()[:2], row.partition(" s  ")[2]) for row in rows] == [
         ("broken", "FAILED", "exit code 3"),
         ("impossible", "skipped", "There is no Java here"),
         ("uninstalled", "skipped", "no-such-program is not on the PATH"),
         ("working", "passed", "no anomalies"),
     ]
+    assert cause == "broken: a record is lost"
     assert "To repeat: make smoke PART='broken'" in advice
+
+
+def test_the_output_ends_with_the_names_of_the_failed_tests(tmp_path, capfd):
+    test_file = tmp_path / "test_log.py"
+    test_file.write_text("def test_read(): pass\ndef test_append(): assert False\n")
+    parts = {"tests": Part(f"{checks.PYTEST} --basetemp {tmp_path / 'temporary'} {test_file}")}
+    assert checks.run_parts("smoke", parts, tmp_path) == 1
+    minutes, cause, _advice = capfd.readouterr().out.splitlines()[-3:]
+    assert minutes.startswith("The parts took")
+    assert re.match(r"tests: FAILED \S*::test_append", cause)
 
 
 @pytest.mark.parametrize(("check", "exit_code"), [("smoke", 0), ("release-check", 1)])
