@@ -510,7 +510,8 @@ class ClassicMember:
         """A member also leaves if its last commit is rejected. Otherwise it would keep its partitions for a session."""
         if self.phase is not Phase.LEAVING or error in COORDINATOR_MOVED or error in RETRIABLE:
             return self._on_error(now_ms, error)
-        self._last_commit_failure = self._failure(error).failure
+        advice = "The last offsets were not committed, so the group will read those records again."
+        self._last_commit_failure = self._failure(error, advice).failure
         self._commit_deadline_ms = self._next_step_ms = now_ms
         return self.on_time(now_ms)
 
@@ -550,7 +551,7 @@ class ClassicMember:
         self.request_epoch += 1
         self._request_pending = self._heartbeat_pending = False
 
-    def _failure(self, error: int) -> Fail:
+    def _failure(self, error: int, advice: str | None = None) -> Fail:
         if error == ErrorCode.GROUP_AUTHORIZATION_FAILED:
-            return Fail(BrokerError(error, f"Not authorized to access group: {self._configs.group}"))
-        return Fail(BrokerError(error))
+            return Fail(BrokerError(error, f"Not authorized to access group: {self._configs.group}", advice))
+        return Fail(BrokerError(error, advice=advice))
