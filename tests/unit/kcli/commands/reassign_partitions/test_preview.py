@@ -91,7 +91,7 @@ def test_a_retry_names_the_rate_that_its_running_moves_keep(script, since, throt
 
 def test_throttles_that_cannot_be_read_are_not_called_absent(script: Script) -> None:
     script("refuse 29 describe_configs")
-    assert notices(generate(script)) == ["! Throttle: none from this command; those of the cluster could not be read."]
+    assert notices(generate(script)) == ["! Throttle: none from this command; the cluster's throttles are unknown."]
 
 
 def test_apply_names_the_lower_rate_of_another_reassignment(script: Script) -> None:
