@@ -5,6 +5,7 @@ from uuid import UUID
 
 import pytest
 
+from kcli.command_line.explain_rejections import RejectionListener
 from kcli.command_line.missing_permissions import MissingPermissions, MissingRight
 from kcli_protocol import api as protocol
 from kcli_protocol.acls import Operation, Pattern, Permission, Resource
@@ -100,3 +101,16 @@ def test_denied_topic_auto_creation_reports_missing_create_permission(
             lambda request=request: request,
         )
     assert list(permissions.missing) == [MissingRight(operation, "TOPIC", "t") for operation in needs]
+
+
+@pytest.mark.parametrize(
+    ("topic", "failed", "is_advised"),
+    [("orders", False, True), ("__consumer_offsets", False, False), ("__consumer_offsets", True, True)],
+)
+def test_an_acl_for_an_internal_topic_is_advised_only_after_a_failure(
+    topic: str, failed: bool, is_advised: bool
+) -> None:
+    listener = RejectionListener("doctor")
+    listener.on_authentication({})
+    listener.findings[MissingRight("DESCRIBE", "TOPIC", topic)] = None
+    assert any(f"--topic {topic}" in line for line in listener.lines(failed=failed)) == is_advised

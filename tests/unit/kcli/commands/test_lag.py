@@ -13,6 +13,7 @@ from kcli.errors import BrokerError
 from kcli.groups import unread_records
 from kcli.groups.plan.unread_records import KnownLog as Known
 from kcli.groups.plan.unread_records import UnreadRecords, count_unread
+from kcli.groups.render.group_list import HIDDEN_OFFSETS
 from tests.support.fake_admin.world import Script, World, run
 from tests.support.fake_admin.world_groups import Log
 
@@ -61,11 +62,21 @@ def test_a_group_without_offsets_passes_a_limit_if_no_topic_is_hidden(tmp_path: 
     assert run(["lag", "new", "--interval", "0", "--max-lag", "0"], script.world, tmp_path)[1:] == ("", 0)
 
 
-def test_on_a_terminal_a_glob_may_match_the_visible_topics(world: World, tmp_path: Path, monkeypatch) -> None:
-    def deny_other_topics(topics: list[str], denied: set[str]) -> tuple[()]:
-        denied.add(ANY_TOPIC)
-        return ()
+def deny_other_topics(topics: list[str], denied: set[str]) -> tuple[()]:
+    denied.add(ANY_TOPIC)
+    return ()
 
+
+@pytest.mark.parametrize(("state", "member", "is_noted"), [("Empty", "", True), ("Stable", "member app m t:0", False)])
+def test_only_a_stopped_group_may_have_offsets_in_hidden_topics(state, member, is_noted, tmp_path, monkeypatch) -> None:
+    script = Script(tmp_path)
+    script("broker 1\ntopic t 1:1:1\nlog t 0 0 9 1000 5")
+    script(f"group app Classic consumer {state}\ncommit app t 0 5\n{member}")
+    monkeypatch.setattr(script.world, "list_partitions", deny_other_topics)
+    assert (HIDDEN_OFFSETS in run(["lag", "--interval", "0"], script.world, tmp_path)[1]) == is_noted
+
+
+def test_on_a_terminal_a_glob_may_match_the_visible_topics(world: World, tmp_path: Path, monkeypatch) -> None:
     world.groups.clear()
     monkeypatch.setattr(world, "list_partitions", deny_other_topics)
     assert run(["lag", "-t", "*t"], world, tmp_path, columns=80)[2] == 0
