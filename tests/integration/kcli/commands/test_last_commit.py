@@ -40,6 +40,15 @@ def test_the_next_consumer_reads_the_records_of_a_denied_commit_again(protocol, 
     assert kcli(consume)[:2] == (0, "book\n")
 
 
+def test_a_complete_benchmark_reports_its_denied_commit_once(cluster, calls, tmp_path):
+    topic = create_topic(cluster.bootstrap)
+    produce(cluster.bootstrap, topic, [b"book"])
+    line = f"consumer-perf-test --topic {topic} --group complete --num-records 1 -X auto.commit.interval.ms=600000"
+    with cluster.fault("OffsetCommit", group="complete", error="TOPIC_AUTHORIZATION_FAILED"):
+        result = calls.kcli([*line.split(), "-b", cluster.bootstrap], b"", tmp_path)
+    assert (result.returncode, result.stderr.decode().count("\n".join(NOT_COMMITTED))) == (1, 1)
+
+
 def test_an_interrupted_benchmark_reports_its_denied_commit(cluster):
     topic = create_topic(cluster.bootstrap)
     produce(cluster.bootstrap, topic, [b"book"])

@@ -42,6 +42,7 @@ def test_json_matches_its_schema(line: str, world: World, tmp_path: Path) -> Non
         ("none", "Topic 'none' does not exist"),
         ("t,none", "Topic 'none' does not exist"),
         ("t, no.such", "Topic 'no.such' does not exist"),
+        (",", "Topic ',' does not exist"),
         ("", "--topic is empty"),
         (" ", "--topic is empty"),
     ],
@@ -74,6 +75,13 @@ def test_only_a_stopped_group_may_have_offsets_in_hidden_topics(state, member, i
     script(f"group app Classic consumer {state}\ncommit app t 0 5\n{member}")
     monkeypatch.setattr(script.world, "list_partitions", deny_other_topics)
     assert (HIDDEN_OFFSETS in run(["lag", "--interval", "0"], script.world, tmp_path)[1]) == is_noted
+
+
+def test_a_user_who_sees_no_topic_gets_the_table_of_groups(tmp_path: Path, monkeypatch) -> None:
+    script = Script(tmp_path)
+    script("broker 1\ngroup new Classic consumer Empty")
+    monkeypatch.setattr(script.world, "list_partitions", deny_other_topics)
+    assert run(["lag", "--columns", "group"], script.world, tmp_path) == ("new\n", f"{HIDDEN_OFFSETS}\n", 0)
 
 
 def test_on_a_terminal_a_glob_may_match_the_visible_topics(world: World, tmp_path: Path, monkeypatch) -> None:
