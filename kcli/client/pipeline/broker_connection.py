@@ -486,7 +486,8 @@ class BrokerConnection:
         bodies = []
         if responses:
             self._responded_ms = self._now_ms()
-        for frame in responses:
+        remaining = iter(responses)
+        for frame in remaining:
             pending = self._pending  # a callback may have replaced it
             if not pending or pending[0][0] != _size.unpack_from(frame)[0]:
                 if self._is_dropped:  # by the callback of an earlier response
@@ -501,7 +502,11 @@ class BrokerConnection:
                 self.meter.response_received(self.scope, len(frame) + _size.size, *self._sent_requests.popleft())
             bodies.append(frame[at:])
             if frame is responses[-1] or not pending or pending[0][-1] != on_bodies:
-                on_bodies(bodies)
+                try:
+                    on_bodies(bodies)
+                except Failure:
+                    self._deliver([*remaining])  # the connection stays in use, for example to leave a group
+                    raise
                 bodies = []
                 self.first_byte_ms = math.inf
 

@@ -92,6 +92,21 @@ def test_many_small_responses_are_reassembled_from_any_reads(piece: int) -> None
         assert responses == bodies
 
 
+def test_responses_that_arrive_with_a_rejection_are_not_lost() -> None:
+    def reject(_bodies) -> None:
+        raise Failure("The commit is denied")
+
+    with linked() as (link, broker):
+        link.request_encoded(ApiKey.FETCH, VERSION, [[]], 1000, reject)
+        responses = send_requests(link, 2)
+        broker.sendall(frame(1, b"commit") + frame(2, b"heartbeat"))
+        with pytest.raises(Failure, match="The commit is denied"):
+            link.receive()
+        broker.sendall(frame(3, b"leave"))
+        link.receive()
+        assert responses == [b"heartbeat", b"leave"]
+
+
 def test_receive_buffer_is_not_reused_while_an_earlier_response_references_it() -> None:
     """Consecutive large responses reuse the same buffer."""
     held: list[memoryview] = []
